@@ -81,17 +81,23 @@ impl Run {
         Ok(())
     }
 
-    /// Returns an error if `--start-at-task` matched no task and the run was not stopped. Call it after all plays.
+    /// Returns an error if `--start-at-task` matched no task and the run was not stopped. Call it
+    /// after all plays.
     pub fn unmatched_start(&self) -> Option<Diagnostic> {
         let name = crate::vars::lock(&self.start_at).clone().filter(|_| !self.stopped())?;
         let error = Diagnostic::input(format!("no task is called `{name}`, so nothing was run"));
         let error = error.hint("`--start-at-task` finds tasks by their `name`, also with `*`, but none of those that `include_…` brings");
-        let said = format!("No matching task \"{name}\" found. Note: --start-at-task can only follow static includes.");
+        let said = format!(
+            "No matching task \"{name}\" found. Note: --start-at-task can only follow static includes."
+        );
         Some(error.said(said))
     }
 
     /// Returns the name and graph of each play, without running anything.
-    pub fn graphs(self: &Arc<Run>, paths: &[PathBuf]) -> Result<Vec<(String, crate::graph::dag::Dag)>, Vec<Diagnostic>> {
+    pub fn graphs(
+        self: &Arc<Run>,
+        paths: &[PathBuf],
+    ) -> Result<Vec<(String, crate::graph::dag::Dag)>, Vec<Diagnostic>> {
         let (mut graphs, mut problems) = (Vec::new(), Vec::new());
         for path in paths {
             for used in self.flatten(path, &[], 0)? {
@@ -127,31 +133,59 @@ impl Run {
     }
 
     /// Returns the plays of a playbook, with `import_playbook` expanded.
-    pub fn flatten(&self, path: &Path, imports: &[Arc<Keywords>], depth: usize) -> Result<Vec<PlayUse>, Vec<Diagnostic>> {
+    pub fn flatten(
+        &self,
+        path: &Path,
+        imports: &[Arc<Keywords>],
+        depth: usize,
+    ) -> Result<Vec<PlayUse>, Vec<Diagnostic>> {
         if depth > 20 {
             let summary = format!("`{}` imports itself: more than 20 levels deep", path.display());
-            return Err(vec![Diagnostic::input(summary).hint("break the circle of `import_playbook`")]);
+            return Err(vec![
+                Diagnostic::input(summary).hint("break the circle of `import_playbook`"),
+            ]);
         }
         let playbook = self.compiler.loader.playbook(path)?;
         let mut plays = Vec::new();
         for item in playbook.plays {
             match item {
-                PlayItem::Play(play) => plays.push(PlayUse { play, imports: imports.to_vec(), number: 0 }),
+                PlayItem::Play(play) => {
+                    plays.push(PlayUse { play, imports: imports.to_vec(), number: 0 })
+                }
                 PlayItem::Import(import) => {
-                    let vars = imports.iter().chain([&import.keywords]).map(|around| Arc::new(around.vars.clone())).collect();
-                    let scope = HostScope::of_run(&self.fleet).in_context(Arc::new(Context { vars, ..Context::default() }));
+                    let vars = imports
+                        .iter()
+                        .chain([&import.keywords])
+                        .map(|around| Arc::new(around.vars.clone()))
+                        .collect();
+                    let scope = HostScope::of_run(&self.fleet)
+                        .in_context(Arc::new(Context { vars, ..Context::default() }));
                     let name = self.templates.value(&import.file, &scope.shared())?.to_string();
-                    let file = normalize_path(&playbook_file(&name, path.parent().unwrap_or(Path::new(""))));
+                    let file = normalize_path(&playbook_file(
+                        &name,
+                        path.parent().unwrap_or(Path::new("")),
+                    ));
                     if !file.is_file() {
-                        let missing = Diagnostic::input(format!("playbook `{name}` does not exist"))
-                            .said(format!("Could not find or access '{}' on the Ansible Controller.", file.display()));
-                        return Err(vec![missing.at(import.file.place()).note(format!("looked for {}", file.display()))]);
+                        let missing = Diagnostic::input(format!(
+                            "playbook `{name}` does not exist"
+                        ))
+                        .said(format!(
+                            "Could not find or access '{}' on the Ansible Controller.",
+                            file.display()
+                        ));
+                        return Err(vec![
+                            missing
+                                .at(import.file.place())
+                                .note(format!("looked for {}", file.display())),
+                        ]);
                     }
                     let mut around = imports.to_vec();
                     around.push(import.keywords.clone());
                     let place = import.file.place();
                     let imported = self.flatten(&file, &around, depth + 1);
-                    plays.extend(imported.map_err(|errors| errors.into_iter().map(|e| e.at(place)).collect::<Vec<_>>())?);
+                    plays.extend(imported.map_err(|errors| {
+                        errors.into_iter().map(|e| e.at(place)).collect::<Vec<_>>()
+                    })?);
                 }
             }
         }
@@ -167,7 +201,10 @@ fn normalize_path(path: &Path) -> PathBuf {
     for part in path.components() {
         match part {
             Component::CurDir => {}
-            Component::ParentDir if matches!(out.components().next_back(), Some(Component::Normal(_))) && !out.is_symlink() => {
+            Component::ParentDir
+                if matches!(out.components().next_back(), Some(Component::Normal(_)))
+                    && !out.is_symlink() =>
+            {
                 out.pop();
             }
             part => out.push(part),

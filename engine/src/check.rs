@@ -65,7 +65,13 @@ impl Report {
 
 /// Checks playbooks, task files and role directories. With an inventory, undefined variables are
 /// errors.
-pub fn check(paths: &[PathBuf], inventory: Option<&Inventory>, extra: &[String], loader: &Loader, templates: &Templates) -> Report {
+pub fn check(
+    paths: &[PathBuf],
+    inventory: Option<&Inventory>,
+    extra: &[String],
+    loader: &Loader,
+    templates: &Templates,
+) -> Report {
     let mut survey = walk::Walk::new(loader, templates);
     if let Some(inventory) = inventory {
         survey.names.of_inventory(inventory);
@@ -83,7 +89,8 @@ pub fn check(paths: &[PathBuf], inventory: Option<&Inventory>, extra: &[String],
             wanted.push(name);
             continue;
         }
-        let found = Diagnostic::input(format!("the variable `{name}` is not defined anywhere")).at(&place);
+        let found =
+            Diagnostic::input(format!("the variable `{name}` is not defined anywhere")).at(&place);
         let mut found = found.nearest(&name, survey.names.defined());
         if found.hints.is_empty() {
             found = found.hint("if a run gets it by `-e`, give it here, too");
@@ -95,7 +102,12 @@ pub fn check(paths: &[PathBuf], inventory: Option<&Inventory>, extra: &[String],
     }
     let missing: Vec<_> = survey.names.missing().filter(|_| closed).cloned().collect();
     for (name, role, place) in missing {
-        survey.error(Diagnostic::input(format!("role `{role}` needs the variable `{name}`, which nothing defines")).at(&place));
+        survey.error(
+            Diagnostic::input(format!(
+                "role `{role}` needs the variable `{name}`, which nothing defines"
+            ))
+            .at(&place),
+        );
     }
     // The collection may be installed on the machine that runs the playbook.
     for problem in survey.names.not_there() {
@@ -103,27 +115,46 @@ pub fn check(paths: &[PathBuf], inventory: Option<&Inventory>, extra: &[String],
         if elsewhere { survey.warning(problem) } else { survey.error(problem) }
     }
     // Hosts and groups added by tasks are only known at run time.
-    if let Some(inventory) = inventory.filter(|inventory| !inventory.hosts.is_empty() && !survey.adds_hosts) {
+    if let Some(inventory) =
+        inventory.filter(|inventory| !inventory.hosts.is_empty() && !survey.adds_hosts)
+    {
         for pattern in std::mem::take(&mut survey.patterns) {
             let parts = pattern.as_list().unwrap_or(std::slice::from_ref(&pattern));
             for part in parts.iter().filter(|part| !has_template(part)) {
-                let unmatched = part.as_str().map(|text| inventory.warnings_for(text)).unwrap_or_default();
+                let unmatched =
+                    part.as_str().map(|text| inventory.warnings_for(text)).unwrap_or_default();
                 unmatched.into_iter().for_each(|warning| survey.warning(warning.at(part.place())));
             }
         }
     }
     wanted.sort();
-    survey.changed_meanings.warnings(&survey.names.texts).into_iter().for_each(|warning| survey.warning(warning));
+    survey
+        .changed_meanings
+        .warnings(&survey.names.texts)
+        .into_iter()
+        .for_each(|warning| survey.warning(warning));
     let refused = survey.conditions.refused(templates);
     let mut findings = survey.findings;
     findings.extend(refused);
-    findings.extend(loader.warnings().into_iter().map(|diagnostic| Finding { weight: Severity::Warning, diagnostic }));
-    Report { findings: sort_and_dedup(findings), files: loader.files().len(), tasks: survey.tasks.len(), wanted }
+    findings.extend(
+        loader
+            .warnings()
+            .into_iter()
+            .map(|diagnostic| Finding { weight: Severity::Warning, diagnostic }),
+    );
+    Report {
+        findings: sort_and_dedup(findings),
+        files: loader.files().len(),
+        tasks: survey.tasks.len(),
+        wanted,
+    }
 }
 
 /// Sorts findings by file, line and column, and removes duplicates.
 fn sort_and_dedup(mut findings: Vec<Finding>) -> Vec<Finding> {
-    let spot = |finding: &Finding| finding.diagnostic.place.as_ref().map(|p| (p.source.path().to_path_buf(), p.line, p.column));
+    let spot = |finding: &Finding| {
+        finding.diagnostic.place.as_ref().map(|p| (p.source.path().to_path_buf(), p.line, p.column))
+    };
     findings.sort_by_key(|finding| (spot(finding), finding.weight));
     let mut seen = HashSet::new();
     findings.retain(|finding| seen.insert((spot(finding), finding.diagnostic.summary.clone())));
@@ -132,5 +163,6 @@ fn sort_and_dedup(mut findings: Vec<Finding>) -> Vec<Finding> {
 
 /// Returns true if `path` is a role directory.
 fn is_role(path: &Path) -> bool {
-    path.is_dir() && ["tasks", "meta", "defaults", "handlers"].iter().any(|folder| path.join(folder).is_dir())
+    path.is_dir()
+        && ["tasks", "meta", "defaults", "handlers"].iter().any(|folder| path.join(folder).is_dir())
 }

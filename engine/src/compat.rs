@@ -1,4 +1,5 @@
-//! Deprecated paths that released versions exported. They exist only so that other programs keep compiling: do not use them here.
+//! Deprecated paths that released versions exported. They exist only so that other programs keep
+//! compiling: do not use them here.
 //!
 //! Each submodule is re-exported by the module that it is named after.
 
@@ -8,8 +9,8 @@ pub use crate::graph::scheduler as schedule;
 
 pub(crate) mod apply {
     pub use crate::apply::{
-        HostExit as Gone, ReviewedPlan as Reviewed, TargetFilter as Aim, UnfinishedHost as Undone, UnknownDrift as Unanswered,
-        UnknownDriftReason as Unknown,
+        HostExit as Gone, ReviewedPlan as Reviewed, TargetFilter as Aim, UnfinishedHost as Undone,
+        UnknownDrift as Unanswered, UnknownDriftReason as Unknown,
     };
 }
 
@@ -59,7 +60,9 @@ pub(crate) mod source {
 }
 
 pub(crate) mod transport_container {
-    pub use crate::transport::container::{ContainerConnection as Inside, ContainerVariables as Told};
+    pub use crate::transport::container::{
+        ContainerConnection as Inside, ContainerVariables as Told,
+    };
 }
 
 pub(crate) mod transport {
@@ -69,7 +72,8 @@ pub(crate) mod transport {
 
 pub(crate) mod vars {
     pub use crate::vars::{
-        ExpectedEffects as Promise, ExpectedFacts as Facts, HostMemory as Memory, PendingView as Sight, UncertainNames as Names,
-        UncertainVariables as Open, VisibleHosts as Shown,
+        ExpectedEffects as Promise, ExpectedFacts as Facts, HostMemory as Memory,
+        PendingView as Sight, UncertainNames as Names, UncertainVariables as Open,
+        VisibleHosts as Shown,
     };
 }

@@ -137,10 +137,16 @@ pub struct TaskName {
 impl TaskName {
     /// Returns the task's unrendered arguments with secrets redacted: `path=/etc/motd, mode=0644`.
     pub fn arguments(&self) -> String {
-        let Some(action) = self.task.as_ref().map(|task| &task.action) else { return String::new() };
+        let Some(action) = self.task.as_ref().map(|task| &task.action) else {
+            return String::new();
+        };
         let free = action.free_form.iter().map(|node| ("_raw_params", node));
         let named = action.args.iter().map(|(name, node)| (name.as_str(), node));
-        named.chain(free).map(|(name, node)| format!("{name}={}", node.raw().redacted())).collect::<Vec<_>>().join(", ")
+        named
+            .chain(free)
+            .map(|(name, node)| format!("{name}={}", node.raw().redacted()))
+            .collect::<Vec<_>>()
+            .join(", ")
     }
 }
 
@@ -245,7 +251,9 @@ impl TaskResult {
 
     /// Returns true for a failure that is neither ignored nor rescued.
     pub fn is_failure(&self) -> bool {
-        matches!(self.status, Status::Failed | Status::Unreachable) && !self.ignored && !self.rescued
+        matches!(self.status, Status::Failed | Status::Unreachable)
+            && !self.ignored
+            && !self.rescued
     }
 }
 
@@ -358,7 +366,8 @@ pub enum Notice {
     },
     /// More hosts have failed than `max_fail_percentage` allows, so the play ends for all hosts.
     TooManyFailed,
-    /// In a plan: a task will or may act on its host without reporting a change, for example because of `changed_when: false`.
+    /// In a plan: a task will or may act on its host without reporting a change, for example
+    /// because of `changed_when: false`.
     Unreported {
         /// The task.
         task: Arc<TaskName>,

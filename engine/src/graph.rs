@@ -95,10 +95,22 @@ impl Step {
 
     /// Returns true if the step acts on the whole play, so the first host runs it on behalf of all.
     pub(crate) fn is_for_all(&self) -> bool {
-        let meta = || self.task().and_then(|t| t.action.free_form.as_ref()).and_then(Node::as_str).unwrap_or_default();
+        let meta = || {
+            self.task()
+                .and_then(|t| t.action.free_form.as_ref())
+                .and_then(Node::as_str)
+                .unwrap_or_default()
+        };
         match self.module() {
             name if controller_actions::has(name, Trait::RunsOncePerPlay) => true,
-            "meta" => matches!(meta(), "clear_facts" | "clear_host_errors" | "end_batch" | "end_play" | "refresh_inventory"),
+            "meta" => matches!(
+                meta(),
+                "clear_facts"
+                    | "clear_host_errors"
+                    | "end_batch"
+                    | "end_play"
+                    | "refresh_inventory"
+            ),
             _ => false,
         }
     }

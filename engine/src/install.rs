@@ -97,10 +97,15 @@ impl Installer<'_> {
         if self.is_offline {
             return Vec::new();
         }
-        let Some(source) = source.filter(|source| !source.is_empty()) else { return self.servers.clone() };
+        let Some(source) = source.filter(|source| !source.is_empty()) else {
+            return self.servers.clone();
+        };
         match self.servers.iter().find(|api| api.server.is(source)) {
             Some(api) => vec![api.clone()],
-            None => vec![Arc::new(Api::new(Server::named(source, self.servers.first().map(|api| &api.server))))],
+            None => vec![Arc::new(Api::new(Server::named(
+                source,
+                self.servers.first().map(|api| &api.server),
+            )))],
         }
     }
 
@@ -113,9 +118,13 @@ impl Installer<'_> {
         if let Some(lock) = self.lock.as_ref().filter(|_| !self.upgrade)
             && let Ok(found) = lock.covers(wanted, self.previews)
         {
-            return Ok(found.into_iter().map(|(kind, locked)| Package::locked(kind, locked)).collect());
+            return Ok(found
+                .into_iter()
+                .map(|(kind, locked)| Package::locked(kind, locked))
+                .collect());
         }
-        let (collections, roles): (Vec<_>, Vec<_>) = wanted.iter().cloned().partition(|requirement| requirement.kind == Kind::Collection);
+        let (collections, roles): (Vec<_>, Vec<_>) =
+            wanted.iter().cloned().partition(|requirement| requirement.kind == Kind::Collection);
         let mut packages = self.collections(&collections)?;
         packages.extend(self.roles(roles)?);
         Ok(packages)
@@ -129,40 +138,67 @@ impl Installer<'_> {
         Some(found.into_iter().map(|(kind, locked)| Package::locked(kind, locked)).collect())
     }
 
-    /// Resolves the required collections and their dependencies to exact versions. Fetches those that do not come from Galaxy, to read
-    /// their dependencies.
+    /// Resolves the required collections and their dependencies to exact versions. Fetches those
+    /// that do not come from Galaxy, to read their dependencies.
     fn collections(&self, wanted: &[Requirement]) -> Result<Vec<Package>> {
-        let (on_galaxy, elsewhere): (Vec<_>, Vec<_>) = wanted.iter().partition(|wanted| matches!(wanted.origin, Origin::Galaxy(..)));
-        let first = self.servers.first().ok_or_else(|| Box::new(Diagnostic::input("no galaxy server is configured")))?;
+        let (on_galaxy, elsewhere): (Vec<_>, Vec<_>) =
+            wanted.iter().partition(|wanted| matches!(wanted.origin, Origin::Galaxy(..)));
+        let first = self
+            .servers
+            .first()
+            .ok_or_else(|| Box::new(Diagnostic::input("no galaxy server is configured")))?;
         let fetched = in_parallel(&elsewhere, |wanted| {
             if let Some(mut locked) = self.locked_with_dependencies(wanted) {
                 // Keep only the packages from this source. Their dependencies are resolved below.
                 let (how, source) = lock::origin(wanted);
-                locked
-                    .retain(|package| package.locked.how == how && package.locked.source == host::clients::http::without_password(&source));
+                locked.retain(|package| {
+                    package.locked.how == how
+                        && package.locked.source == host::clients::http::without_password(&source)
+                });
                 return Ok(locked);
             }
             self.fetching(&wanted.origin, &wanted.shown());
             direct(wanted, None, first).map_err(|error| asked(*error, wanted))
         });
-        let mut packages: Vec<Package> = fetched.into_iter().collect::<Result<Vec<_>>>()?.into_iter().flatten().collect();
+        let mut packages: Vec<Package> =
+            fetched.into_iter().collect::<Result<Vec<_>>>()?.into_iter().flatten().collect();
         let mut wants = Vec::new();
         for wanted in &on_galaxy {
             let Origin::Galaxy(_, name) = &wanted.origin else { continue };
-            wants.push(Want { name: name.clone(), range: wanted.range()?, by: wanted.asked_by.clone() });
+            wants.push(Want {
+                name: name.clone(),
+                range: wanted.range()?,
+                by: wanted.asked_by.clone(),
+            });
         }
         let mut fixed = BTreeMap::new();
         for package in &packages {
-            if let Some(why) = version::unsuited(package.requires_ansible().as_deref()).filter(|_| !self.any_ansible) {
+            if let Some(why) = version::unsuited(package.requires_ansible().as_deref())
+                .filter(|_| !self.any_ansible)
+            {
                 return Err(Box::new(solve::unsuited(&package.locked.name, &why)));
             }
-            let version = package.locked.version.as_deref().and_then(version::parse).unwrap_or(semver::Version::new(0, 0, 0));
-            for (name, range) in package.locked.dependencies.iter().filter(|_| !self.no_dependencies) {
-                let range = version::Range::parse(range)
-                    .map_err(|why| Box::new(Diagnostic::input(format!("`{}` needs `{name}`: {why}", package.locked.name))))?;
+            let version = package
+                .locked
+                .version
+                .as_deref()
+                .and_then(version::parse)
+                .unwrap_or(semver::Version::new(0, 0, 0));
+            for (name, range) in
+                package.locked.dependencies.iter().filter(|_| !self.no_dependencies)
+            {
+                let range = version::Range::parse(range).map_err(|why| {
+                    Box::new(Diagnostic::input(format!(
+                        "`{}` needs `{name}`: {why}",
+                        package.locked.name
+                    )))
+                })?;
                 wants.push(Want { name: name.clone(), range, by: package.locked.name.clone() });
             }
-            fixed.insert(package.locked.name.clone(), Choice { version, dependencies: BTreeMap::new(), release: None });
+            fixed.insert(
+                package.locked.name.clone(),
+                Choice { version, dependencies: BTreeMap::new(), release: None },
+            );
         }
         let preferred = self.preferred()?;
         let source = |name: &str| -> Result<Vec<Arc<Api>>> {
@@ -176,9 +212,13 @@ impl Installer<'_> {
         solver.alone = self.no_dependencies;
         solver.any_ansible = self.any_ansible;
         let here: BTreeSet<String> = fixed.keys().cloned().collect();
-        for (name, choice) in solver.solve(wants, fixed)?.into_iter().filter(|(name, _)| !here.contains(name)) {
-            let signatures =
-                on_galaxy.iter().filter(|wanted| wanted.name.as_ref() == Some(&name)).flat_map(|wanted| wanted.signatures.clone());
+        for (name, choice) in
+            solver.solve(wants, fixed)?.into_iter().filter(|(name, _)| !here.contains(name))
+        {
+            let signatures = on_galaxy
+                .iter()
+                .filter(|wanted| wanted.name.as_ref() == Some(&name))
+                .flat_map(|wanted| wanted.signatures.clone());
             let signatures = signatures.collect();
             packages.push(self.chosen(name, choice, &preferred, signatures)?);
         }
@@ -209,16 +249,28 @@ impl Installer<'_> {
         Ok(locked.collect())
     }
 
-    /// Turns the solver's choice for a collection into a package: a Galaxy release, or else its entry in `preferred`.
-    fn chosen(&self, name: String, choice: Choice, preferred: &[Locked], signatures: Vec<String>) -> Result<Package> {
+    /// Turns the solver's choice for a collection into a package: a Galaxy release, or else its
+    /// entry in `preferred`.
+    fn chosen(
+        &self,
+        name: String,
+        choice: Choice,
+        preferred: &[Locked],
+        signatures: Vec<String>,
+    ) -> Result<Package> {
         let Some((release, api)) = choice.release else {
             let kept = preferred.iter().find(|kept| kept.name == name).cloned().unwrap_or_default();
-            return Ok(Package { is_kept: self.lock.is_none(), ..Package::locked(Kind::Collection, &kept) });
+            return Ok(Package {
+                is_kept: self.lock.is_none(),
+                ..Package::locked(Kind::Collection, &kept)
+            });
         };
         let archive = format!("sha256:{}", release.sha256);
         // If the archive digest is unchanged, so is the content digest.
         let there = installed(Kind::Collection, &self.places.target(Kind::Collection)?, &name);
-        let content = there.filter(|there| there.archive.as_ref() == Some(&archive)).and_then(|there| there.content);
+        let content = there
+            .filter(|there| there.archive.as_ref() == Some(&archive))
+            .and_then(|there| there.content);
         let locked = Locked {
             name,
             version: Some(release.version.to_string()),
@@ -229,7 +281,11 @@ impl Installer<'_> {
             dependencies: release.dependencies.clone(),
             ..Locked::default()
         };
-        Ok(Package { release: Some((release, api)), signatures, ..Package::locked(Kind::Collection, &locked) })
+        Ok(Package {
+            release: Some((release, api)),
+            signatures,
+            ..Package::locked(Kind::Collection, &locked)
+        })
     }
 
     /// Resolves and fetches roles and their dependencies, breadth first. If a role is required in
@@ -244,14 +300,21 @@ impl Installer<'_> {
                 let name = wanted.name.clone().unwrap_or_default();
                 match seen.get(&name) {
                     Some(first) if wanted.version.is_some() && first.version != wanted.version => {
-                        let version = |wanted: &Requirement| wanted.version.clone().unwrap_or_else(|| "any version".into());
+                        let version = |wanted: &Requirement| {
+                            wanted.version.clone().unwrap_or_else(|| "any version".into())
+                        };
+                        let warning = Diagnostic::input(format!(
+                            "the role `{name}` is wanted in several versions: {} is installed",
+                            version(first)
+                        ));
                         let warning =
-                            Diagnostic::input(format!("the role `{name}` is wanted in several versions: {} is installed", version(first)));
-                        let warning = warning.note(format!("{} wants {}", first.asked_by, version(first)));
+                            warning.note(format!("{} wants {}", first.asked_by, version(first)));
                         self.warn(
                             warning
                                 .note(format!("{} wants {}", wanted.asked_by, version(&wanted)))
-                                .hint("name the right one in `requirements.yml`: that counts first"),
+                                .hint(
+                                    "name the right one in `requirements.yml`: that counts first",
+                                ),
                         );
                     }
                     Some(_) => {}
@@ -261,7 +324,9 @@ impl Installer<'_> {
                     }
                 }
             }
-            let fetched = in_parallel(&fresh, |wanted| self.role(wanted).map_err(|error| asked(*error, wanted)));
+            let fetched = in_parallel(&fresh, |wanted| {
+                self.role(wanted).map_err(|error| asked(*error, wanted))
+            });
             wave = Vec::new();
             for found in fetched {
                 for mut package in found? {
@@ -286,18 +351,26 @@ impl Installer<'_> {
         let name = wanted.name.clone().unwrap_or_default();
         if self.keeps_installed && !self.upgrade && !self.force && self.lock.is_none() {
             let there = installed(Kind::Role, &self.places.target(Kind::Role)?, &name);
-            if let Some(there) =
-                there.filter(|there| there.version.is_some() && (wanted.version.is_none() || there.version == wanted.version))
-            {
+            if let Some(there) = there.filter(|there| {
+                there.version.is_some()
+                    && (wanted.version.is_none() || there.version == wanted.version)
+            }) {
                 let meta = std::fs::read(there.path.join("meta/main.yml")).unwrap_or_default();
                 let needs = requirements::of_role(&name, "meta/main.yml", &meta)?;
                 let locked = Locked { name, version: there.version, ..Locked::default() };
-                return Ok(vec![Package { is_kept: true, needs, ..Package::locked(Kind::Role, &locked) }]);
+                return Ok(vec![Package {
+                    is_kept: true,
+                    needs,
+                    ..Package::locked(Kind::Role, &locked)
+                }]);
             }
         }
         self.fetching(&wanted.origin, &name);
         let Origin::Galaxy(source, on_galaxy) = &wanted.origin else {
-            let first = self.servers.first().ok_or_else(|| Box::new(Diagnostic::input("no galaxy server is configured")))?;
+            let first = self
+                .servers
+                .first()
+                .ok_or_else(|| Box::new(Diagnostic::input("no galaxy server is configured")))?;
             return direct(wanted, None, first);
         };
         for api in self.servers_for(source.as_deref()) {
@@ -316,7 +389,9 @@ impl Installer<'_> {
         let error = Diagnostic::input(format!("no galaxy server has the role `{on_galaxy}`"));
         let asked: Vec<&str> = self.servers.iter().map(|api| api.server.name.as_str()).collect();
         Err(Box::new(
-            error.note(format!("asked: {}", asked.join(", "))).hint("a role that is elsewhere needs its address: `src: https://…`"),
+            error
+                .note(format!("asked: {}", asked.join(", ")))
+                .hint("a role that is elsewhere needs its address: `src: https://…`"),
         ))
     }
 
@@ -327,8 +402,11 @@ impl Installer<'_> {
     /// Fails if a package cannot be fetched or its digest differs from the lock file.
     pub fn load(&self, packages: &mut [Package], wanted: &[Requirement]) -> Result<()> {
         let mut missing = Vec::new();
-        for package in packages.iter_mut().filter(|package| package.content.is_none() && !package.is_kept) {
-            let there = installed(package.kind, &self.places.target(package.kind)?, &package.locked.name);
+        for package in
+            packages.iter_mut().filter(|package| package.content.is_none() && !package.is_kept)
+        {
+            let there =
+                installed(package.kind, &self.places.target(package.kind)?, &package.locked.name);
             if self.force || !there.is_some_and(|there| there.is(&package.locked)) {
                 missing.push(package);
             }
@@ -342,7 +420,10 @@ impl Installer<'_> {
                     package.kind.word(),
                     package.locked.name
                 ));
-                let error = error.note(format!("it comes from {}", package.locked.url.as_ref().unwrap_or(&package.locked.source)));
+                let error = error.note(format!(
+                    "it comes from {}",
+                    package.locked.url.as_ref().unwrap_or(&package.locked.source)
+                ));
                 return Err(Box::new(
                     error.hint("somebody may have changed the release. Look at what is new, then take it with `engine install --upgrade`"),
                 ));
@@ -376,15 +457,25 @@ impl Installer<'_> {
         if locked.how != "galaxy" {
             let found = direct(&again, locked.commit.as_deref(), &*self.first()?)?;
             let one = found.into_iter().find(|found| found.locked.name == locked.name);
-            return one.ok_or_else(|| Box::new(Diagnostic::input(format!("`{}` is not in {} any more", locked.name, locked.source))));
+            return one.ok_or_else(|| {
+                Box::new(Diagnostic::input(format!(
+                    "`{}` is not in {} any more",
+                    locked.name, locked.source
+                )))
+            });
         }
         if package.kind == Kind::Role {
-            let url = locked
-                .url
-                .as_ref()
-                .ok_or_else(|| Box::new(Diagnostic::input(format!("the lock file has no `url` for the role `{}`", locked.name))))?;
+            let url = locked.url.as_ref().ok_or_else(|| {
+                Box::new(Diagnostic::input(format!(
+                    "the lock file has no `url` for the role `{}`",
+                    locked.name
+                )))
+            })?;
             let server = self.servers_for(Some(&locked.source));
-            return Package::role(locked.clone(), fetch::download(url, &server.first().unwrap_or(&self.first()?).server)?);
+            return Package::role(
+                locked.clone(),
+                fetch::download(url, &server.first().unwrap_or(&self.first()?).server)?,
+            );
         }
         let (release, api) = match &package.release {
             Some(found) => found.clone(),
@@ -395,10 +486,14 @@ impl Installer<'_> {
 
     /// Returns the first configured Galaxy server.
     fn first(&self) -> Result<Arc<Api>> {
-        self.servers.first().cloned().ok_or_else(|| Box::new(Diagnostic::input("no galaxy server is configured")))
+        self.servers
+            .first()
+            .cloned()
+            .ok_or_else(|| Box::new(Diagnostic::input("no galaxy server is configured")))
     }
 
-    /// Fetches the release metadata of a locked collection, and returns it with the server that has it.
+    /// Fetches the release metadata of a locked collection, and returns it with the server that has
+    /// it.
     fn release_of(&self, locked: &Locked) -> Result<(Arc<Release>, Arc<Api>)> {
         let version = locked.version.clone().unwrap_or_default();
         for api in self.servers_for(Some(&locked.source)) {
@@ -406,7 +501,10 @@ impl Installer<'_> {
                 return Ok((Arc::new(release), api));
             }
         }
-        let error = Diagnostic::input(format!("{} has no collection `{}` {version} any more", locked.source, locked.name));
+        let error = Diagnostic::input(format!(
+            "{} has no collection `{}` {version} any more",
+            locked.source, locked.name
+        ));
         Err(Box::new(error.hint("`engine install --upgrade` looks for another version")))
     }
 
@@ -415,8 +513,14 @@ impl Installer<'_> {
     fn archive(&self, package: &Package, release: &Release, api: &Api) -> Result<Package> {
         let digest = format!("sha256:{}", release.sha256);
         let differs = |who: &str| {
-            let error = Diagnostic::input(format!("the archive of `{}` {} is not what {who} says", package.locked.name, release.version));
-            Box::new(error.note(format!("it comes from {}", host::clients::http::without_password(&release.url))))
+            let error = Diagnostic::input(format!(
+                "the archive of `{}` {} is not what {who} says",
+                package.locked.name, release.version
+            ));
+            Box::new(error.note(format!(
+                "it comes from {}",
+                host::clients::http::without_password(&release.url)
+            )))
         };
         if package.locked.archive.as_ref().is_some_and(|archive| *archive != digest) {
             return Err(differs("the lock file"));
@@ -433,11 +537,16 @@ impl Installer<'_> {
         }
         let read = Package::collection(package.locked.clone(), bytes)?;
         if let (Some(policy), Some(content)) = (&self.signatures, &read.content) {
-            let mut signatures: Vec<Vec<u8>> = release.signatures.iter().map(|text| text.clone().into_bytes()).collect();
+            let mut signatures: Vec<Vec<u8>> =
+                release.signatures.iter().map(|text| text.clone().into_bytes()).collect();
             for address in &package.signatures {
                 signatures.push(servers::read_anywhere(address, &api.server)?);
             }
-            policy.check(&read.locked.name, content.tree.text("MANIFEST.json").unwrap_or_default(), &signatures)?;
+            policy.check(
+                &read.locked.name,
+                content.tree.text("MANIFEST.json").unwrap_or_default(),
+                &signatures,
+            )?;
         }
         Ok(read)
     }
@@ -451,7 +560,11 @@ impl Installer<'_> {
         let targets = |kind| self.places.target(kind);
         let outcomes = in_parallel(&packages, |package| {
             let target = targets(package.kind)?;
-            let outcome = if package.is_kept { Outcome::Kept } else { place::put(package, &target, self.force)? };
+            let outcome = if package.is_kept {
+                Outcome::Kept
+            } else {
+                place::put(package, &target, self.force)?
+            };
             Ok::<_, Box<Diagnostic>>((outcome, target))
         });
         let (mut done, mut errors) = (Vec::new(), Vec::new());
@@ -472,7 +585,8 @@ fn asked(error: Diagnostic, wanted: &Requirement) -> Box<Diagnostic> {
     Box::new(if wanted.place.line > 0 { error.at(&wanted.place) } else { error.note(by) })
 }
 
-/// Maps `work` over `items` on up to `MAX_CONCURRENT_DOWNLOADS` threads, and returns the results in the order of the items.
+/// Maps `work` over `items` on up to `MAX_CONCURRENT_DOWNLOADS` threads, and returns the results in
+/// the order of the items.
 pub(crate) fn in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
     let next = AtomicUsize::new(0);
     let results: Vec<Mutex<Option<R>>> = items.iter().map(|_| Mutex::new(None)).collect();
@@ -481,7 +595,9 @@ pub(crate) fn in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R 
             scope.spawn(|| {
                 loop {
                     let at = next.fetch_add(1, Ordering::Relaxed);
-                    let (Some(item), Some(result)) = (items.get(at), results.get(at)) else { break };
+                    let (Some(item), Some(result)) = (items.get(at), results.get(at)) else {
+                        break;
+                    };
                     let done = work(item);
                     *result.lock().unwrap_or_else(PoisonError::into_inner) = Some(done);
                 }
@@ -489,7 +605,10 @@ pub(crate) fn in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R 
         }
     });
     // No result is missing: if a thread panics, the scope propagates the panic.
-    results.into_iter().filter_map(|result| result.into_inner().unwrap_or_else(PoisonError::into_inner)).collect()
+    results
+        .into_iter()
+        .filter_map(|result| result.into_inner().unwrap_or_else(PoisonError::into_inner))
+        .collect()
 }
 
 /// Joins the first eight names with commas for a message, adding "and N more" for the rest.

@@ -36,8 +36,14 @@ pub const LOCAL_NAMES: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
 
 /// The default precedence of group variables, lowest first. It covers variables in inventories, and
 /// in `group_vars/` next to inventories and playbooks.
-pub(crate) const PRECEDENCE: [&str; 6] =
-    ["all_inventory", "groups_inventory", "all_plugins_inventory", "all_plugins_play", "groups_plugins_inventory", "groups_plugins_play"];
+pub(crate) const PRECEDENCE: [&str; 6] = [
+    "all_inventory",
+    "groups_inventory",
+    "all_plugins_inventory",
+    "all_plugins_play",
+    "groups_plugins_inventory",
+    "groups_plugins_play",
+];
 
 /// A variable of a host or group.
 #[derive(Debug, Clone)]
@@ -183,7 +189,13 @@ pub struct Group {
 
 impl Default for Group {
     fn default() -> Group {
-        Group { hosts: IndexSet::new(), children: IndexSet::new(), vars: Arc::default(), files: Arc::default(), priority: 1 }
+        Group {
+            hosts: IndexSet::new(),
+            children: IndexSet::new(),
+            vars: Arc::default(),
+            files: Arc::default(),
+            priority: 1,
+        }
     }
 }
 
@@ -193,7 +205,10 @@ impl Default for Inventory {
         let all = Group { children: IndexSet::from(["ungrouped".to_owned()]), ..Group::default() };
         Inventory {
             hosts: IndexMap::new(),
-            groups: IndexMap::from([("all".to_owned(), all), ("ungrouped".to_owned(), Group::default())]),
+            groups: IndexMap::from([
+                ("all".to_owned(), all),
+                ("ungrouped".to_owned(), Group::default()),
+            ]),
             sources: Vec::new(),
             warnings: Vec::new(),
             reading: Reading::default(),
@@ -225,7 +240,8 @@ impl Index {
         }
         // Visit a group after all of its parents, so that its depth is final before it is
         // propagated.
-        let mut ready: Vec<&str> = groups.keys().map(String::as_str).filter(|g| !waiting.contains_key(g)).collect();
+        let mut ready: Vec<&str> =
+            groups.keys().map(String::as_str).filter(|g| !waiting.contains_key(g)).collect();
         while let Some(name) = ready.pop() {
             let depth = *index.depth.entry(name.to_owned()).or_default();
             for child in groups.get(name).into_iter().flat_map(|g| &g.children) {
@@ -257,7 +273,11 @@ impl Inventory {
     /// As for [`Inventory::read`].
     pub fn read_with(sources: &[String], reading: &Reading) -> Result<Inventory, Vec<Diagnostic>> {
         let inventory = Inventory::read_deferring(sources, reading)?;
-        if inventory.unreadable.is_empty() { Ok(inventory) } else { Err(inventory.unreadable.into_errors()) }
+        if inventory.unreadable.is_empty() {
+            Ok(inventory)
+        } else {
+            Err(inventory.unreadable.into_errors())
+        }
     }
 
     fn index(&self) -> &Index {
@@ -274,7 +294,8 @@ impl Inventory {
             found.extend(self.index().parents.get(name).into_iter().flatten().map(String::as_str));
             next += 1;
         }
-        let mut names: Vec<String> = found.into_iter().filter(|g| *g != "all").map(str::to_owned).collect();
+        let mut names: Vec<String> =
+            found.into_iter().filter(|g| *g != "all").map(str::to_owned).collect();
         names.sort();
         names
     }
@@ -301,20 +322,28 @@ impl Inventory {
     /// to the inventory at each level.
     pub fn variables(&self, host: &str, playbook_dir: Option<&PlaybookVars>) -> Vec<Arc<Vars>> {
         let depth = |name: &String| self.index().depth.get(name).copied().unwrap_or_default();
-        let mut groups: Vec<(&String, &Group)> = self.groups_of(host).iter().filter_map(|g| self.groups.get_key_value(g)).collect();
+        let mut groups: Vec<(&String, &Group)> =
+            self.groups_of(host).iter().filter_map(|g| self.groups.get_key_value(g)).collect();
         groups.sort_by_cached_key(|(name, group)| (depth(name), group.priority, (*name).clone()));
         let all = self.groups.get_key_value("all");
-        let beside =
-            |vars: fn(&PlaybookVars) -> &IndexMap<String, Arc<Vars>>, name: &str| playbook_dir.and_then(|p| vars(p).get(name)).cloned();
+        let beside = |vars: fn(&PlaybookVars) -> &IndexMap<String, Arc<Vars>>, name: &str| {
+            playbook_dir.and_then(|p| vars(p).get(name)).cloned()
+        };
 
         let mut layers: Vec<Arc<Vars>> = Vec::new();
         let mut add = |level: &str| match level {
             "all_inventory" => layers.extend(all.iter().map(|(_, g)| g.vars.clone())),
             "groups_inventory" => layers.extend(groups.iter().map(|(_, g)| g.vars.clone())),
             "all_plugins_inventory" => layers.extend(all.iter().map(|(_, g)| g.files.clone())),
-            "groups_plugins_inventory" => layers.extend(groups.iter().map(|(_, g)| g.files.clone())),
-            "all_plugins_play" => layers.extend(all.iter().filter_map(|(name, _)| beside(|p| &p.groups, name))),
-            "groups_plugins_play" => layers.extend(groups.iter().filter_map(|(name, _)| beside(|p| &p.groups, name))),
+            "groups_plugins_inventory" => {
+                layers.extend(groups.iter().map(|(_, g)| g.files.clone()))
+            }
+            "all_plugins_play" => {
+                layers.extend(all.iter().filter_map(|(name, _)| beside(|p| &p.groups, name)))
+            }
+            "groups_plugins_play" => {
+                layers.extend(groups.iter().filter_map(|(name, _)| beside(|p| &p.groups, name)))
+            }
             _ => {}
         };
         match self.reading.precedence.as_slice() {
@@ -334,11 +363,18 @@ impl Inventory {
     /// Returns the variable layers of the implicit localhost: the local connection and Python
     /// interpreter, then its `host_vars/`.
     fn implicit_local(&self, name: &str) -> Vec<Arc<Vars>> {
-        let mut own = Vars::from_iter([("ansible_connection".to_owned(), Var::Data(Value::str("local")))]);
-        own.extend(python().map(|path| ("ansible_python_interpreter".to_owned(), Var::Data(Value::from(path)))));
+        let mut own =
+            Vars::from_iter([("ansible_connection".to_owned(), Var::Data(Value::str("local")))]);
+        own.extend(
+            python().map(|path| {
+                ("ansible_python_interpreter".to_owned(), Var::Data(Value::from(path)))
+            }),
+        );
         let mut layers = vec![Arc::new(own)];
         // Errors were recorded when the inventory was read.
-        layers.extend(self.folders.iter().filter_map(|f| f.host(name, &mut Vec::new()).ok()).map(Arc::new));
+        layers.extend(
+            self.folders.iter().filter_map(|f| f.host(name, &mut Vec::new()).ok()).map(Arc::new),
+        );
         layers
     }
 
@@ -347,7 +383,9 @@ impl Inventory {
         let mut new = !self.hosts.contains_key(name);
         if new {
             let files = self.read_later(|folders, warnings| folders.host(name, warnings));
-            let files = files.map_err(|error| self.unreadable.hosts.insert(name.to_owned(), *error)).unwrap_or_default();
+            let files = files
+                .map_err(|error| self.unreadable.hosts.insert(name.to_owned(), *error))
+                .unwrap_or_default();
             self.hosts.insert(name.to_owned(), Host { files: Arc::new(files), ..Host::default() });
         }
         for group in groups {
@@ -395,8 +433,11 @@ impl Inventory {
     fn ensure_group(&mut self, name: &str) {
         if !self.groups.contains_key(name) {
             let files = self.read_later(|folders, warnings| folders.group(name, warnings));
-            let files = files.map_err(|error| self.unreadable.groups.insert(name.to_owned(), *error)).unwrap_or_default();
-            self.groups.insert(name.to_owned(), Group { files: Arc::new(files), ..Group::default() });
+            let files = files
+                .map_err(|error| self.unreadable.groups.insert(name.to_owned(), *error))
+                .unwrap_or_default();
+            self.groups
+                .insert(name.to_owned(), Group { files: Arc::new(files), ..Group::default() });
             self.index.take();
         }
     }
@@ -418,14 +459,19 @@ impl Inventory {
             if name == inner {
                 return true;
             }
-            found.extend(self.groups.get(name).into_iter().flat_map(|g| &g.children).map(String::as_str));
+            found.extend(
+                self.groups.get(name).into_iter().flat_map(|g| &g.children).map(String::as_str),
+            );
             next += 1;
         }
         false
     }
 
     /// Reads the variables of a host or group that a task adds.
-    fn read_later(&mut self, read: impl Fn(&Folders, &mut Vec<Diagnostic>) -> Result<Vars>) -> Result<Vars> {
+    fn read_later(
+        &mut self,
+        read: impl Fn(&Folders, &mut Vec<Diagnostic>) -> Result<Vars>,
+    ) -> Result<Vars> {
         let mut vars = Vars::default();
         for folders in &self.folders {
             vars.extend(read(folders, &mut self.warnings)?);
@@ -477,7 +523,9 @@ fn whole(var: &Var) -> Option<i64> {
 /// itself does not need it.
 pub(crate) fn python() -> Option<String> {
     let folders = std::env::var_os("PATH")?;
-    let found = std::env::split_paths(&folders).map(|folder| folder.join("python3")).find(|path| path.is_file())?;
+    let found = std::env::split_paths(&folders)
+        .map(|folder| folder.join("python3"))
+        .find(|path| path.is_file())?;
     Some(found.display().to_string())
 }
 

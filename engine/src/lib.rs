@@ -1,4 +1,5 @@
-//! The controller: reads inventories and playbooks, plans and applies them through agents on the hosts, and reports the results.
+//! The controller: reads inventories and playbooks, plans and applies them through agents on the
+//! hosts, and reports the results.
 
 // All output must go through `report::output`, which escapes control characters.
 #![warn(clippy::print_stdout, clippy::print_stderr)]

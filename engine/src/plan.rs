@@ -1,4 +1,5 @@
-//! The plan: what a run would do or has done, by play, task and host. Reports render it, and files store it.
+//! The plan: what a run would do or has done, by play, task and host. Reports render it, and files
+//! store it.
 
 pub mod compare;
 mod conflicts;
@@ -167,16 +168,23 @@ mod json {
 }
 
 impl PlannedChange {
-    /// Returns the note "may come from …" for a change that an earlier one, such as installing a package, may already have made.
+    /// Returns the note "may come from …" for a change that an earlier one, such as installing a
+    /// package, may already have made.
     pub fn mark(&self) -> Option<String> {
         self.brought_by.as_ref().map(|by| format!("may come from {by}"))
     }
 
-    /// Returns the note "may already be so" if the plan cannot tell whether a file already has the lines that the task ensures.
+    /// Returns the note "may already be so" if the plan cannot tell whether a file already has the
+    /// lines that the task ensures.
     pub fn doubt(&self) -> Option<&'static str> {
-        let in_words =
-            |field: &PlannedField| field.partial == Some(Partial::Lines) && field.diff.is_none() && matches!(field.after, Value::Str(_));
-        let is_open = self.brought_by.is_none() && !self.fields.is_empty() && self.fields.iter().all(in_words);
+        let in_words = |field: &PlannedField| {
+            field.partial == Some(Partial::Lines)
+                && field.diff.is_none()
+                && matches!(field.after, Value::Str(_))
+        };
+        let is_open = self.brought_by.is_none()
+            && !self.fields.is_empty()
+            && self.fields.iter().all(in_words);
         is_open.then_some("may already be so")
     }
 
@@ -185,11 +193,15 @@ impl PlannedChange {
     pub fn telling(&self) -> impl Iterator<Item = &PlannedField> {
         let said = |field: &PlannedField| match self.action {
             Action::Create => field.after.as_str() == Some(&self.kind),
-            Action::Delete => field.before.as_str() == Some(&self.kind) || self.brought_by.is_some(),
+            Action::Delete => {
+                field.before.as_str() == Some(&self.kind) || self.brought_by.is_some()
+            }
             Action::Update | Action::Run => false,
         };
         // A plan stores only the fingerprint of an external module's arguments.
-        self.fields.iter().filter(move |field| field.name != compare::ARGUMENTS_FIELD && (field.name != "state" || !said(field)))
+        self.fields.iter().filter(move |field| {
+            field.name != compare::ARGUMENTS_FIELD && (field.name != "state" || !said(field))
+        })
     }
 }
 
@@ -223,21 +235,32 @@ impl Totals {
 impl Plan {
     /// Returns all hosts in the plan, in order.
     pub fn hosts(&self) -> Vec<&str> {
-        let hosts: indexmap::IndexSet<&str> = self.plays.iter().flat_map(|p| &p.hosts).map(String::as_str).collect();
+        let hosts: indexmap::IndexSet<&str> =
+            self.plays.iter().flat_map(|p| &p.hosts).map(String::as_str).collect();
         hosts.into_iter().collect()
     }
 
     /// Returns each task with its result on one host, in order.
-    pub fn of_host<'a>(&'a self, host: &'a str) -> impl Iterator<Item = (&'a PlannedTask, &'a Row)> {
+    pub fn of_host<'a>(
+        &'a self,
+        host: &'a str,
+    ) -> impl Iterator<Item = (&'a PlannedTask, &'a Row)> {
         let tasks = self.plays.iter().flat_map(|play| &play.tasks);
         tasks.filter_map(move |task| task.hosts.get(host).map(|row| (task, row)))
     }
 
-    /// Returns a host's tasks and results play by play. The bool is true for the pseudo-play that prunes resources that are no longer
-    /// declared.
-    pub fn plays_of<'a>(&'a self, host: &'a str) -> impl Iterator<Item = (bool, Vec<(&'a PlannedTask, &'a Row)>)> {
-        let rows =
-            move |play: &'a PlannedPlay| play.tasks.iter().filter_map(move |task| task.hosts.get(host).map(|row| (task, row))).collect();
+    /// Returns a host's tasks and results play by play. The bool is true for the pseudo-play that
+    /// prunes resources that are no longer declared.
+    pub fn plays_of<'a>(
+        &'a self,
+        host: &'a str,
+    ) -> impl Iterator<Item = (bool, Vec<(&'a PlannedTask, &'a Row)>)> {
+        let rows = move |play: &'a PlannedPlay| {
+            play.tasks
+                .iter()
+                .filter_map(move |task| task.hosts.get(host).map(|row| (task, row)))
+                .collect()
+        };
         self.plays.iter().map(move |play| (play.undeclared, rows(play)))
     }
 
@@ -256,7 +279,10 @@ impl Plan {
             let mut last: Option<&PlannedChange> = None;
             for change in &row.changes {
                 // A service that is enabled and started is one resource.
-                let is_same = |last: &PlannedChange| (last.action, &last.kind, &last.name) == (change.action, &change.kind, &change.name);
+                let is_same = |last: &PlannedChange| {
+                    (last.action, &last.kind, &last.name)
+                        == (change.action, &change.kind, &change.name)
+                };
                 if last.replace(change).is_some_and(is_same) && change.action != Action::Run {
                     continue;
                 }
@@ -285,7 +311,8 @@ impl Row {
         self.status == Status::Failed && !self.failed
     }
 
-    /// Returns true if a plan shows this result: it failed, is known only after apply, or has changes.
+    /// Returns true if a plan shows this result: it failed, is known only after apply, or has
+    /// changes.
     pub fn says_anything(&self) -> bool {
         self.failed || self.is_unknown() || !self.changes.is_empty()
     }

@@ -40,7 +40,12 @@ use std::sync::Arc;
 
 /// Returns true if the `module_defaults` entry `group/NAME` applies to a module.
 pub fn in_group(module: &str, group: &str, near: &std::path::Path) -> bool {
-    language::collections::runtime::in_group(module, group, near, &library::searched_collections(None))
+    language::collections::runtime::in_group(
+        module,
+        group,
+        near,
+        &library::searched_collections(None),
+    )
 }
 
 /// Unrendered variables, in source order.
@@ -259,10 +264,11 @@ pub struct Keywords {
     pub tags: Vec<Node>,
     /// `vars`.
     pub vars: Vars,
-    /// Every other shared keyword by its name: `become`, `become_user`, `become_method`, `become_flags`,
-    /// `become_exe`, `environment`, `connection`, `remote_user`, `port`, `no_log`, `check_mode`, `diff`,
-    /// `ignore_errors`, `ignore_unreachable`, `any_errors_fatal`, `delegate_to`, `delegate_facts`, `run_once`,
-    /// `throttle`, `timeout`, `module_defaults`, `collections`, `debugger`.
+    /// Every other shared keyword by its name: `become`, `become_user`, `become_method`,
+    /// `become_flags`, `become_exe`, `environment`, `connection`, `remote_user`, `port`, `no_log`,
+    /// `check_mode`, `diff`, `ignore_errors`, `ignore_unreachable`, `any_errors_fatal`,
+    /// `delegate_to`, `delegate_facts`, `run_once`, `throttle`, `timeout`, `module_defaults`,
+    /// `collections`, `debugger`.
     pub others: Vars,
 }
 

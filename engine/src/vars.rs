@@ -177,11 +177,14 @@ impl HostMemory {
         read(&self.facts).iter().map(|(bare, value)| (name(bare), value.clone())).collect()
     }
 
-    /// Returns the fact that a top-level variable such as `ansible_hostname` refers to. Returns `None` if there is none or facts may not
-    /// set that name.
+    /// Returns the fact that a top-level variable such as `ansible_hostname` refers to. Returns
+    /// `None` if there is none or facts may not set that name.
     fn fact(&self, name: &str) -> Option<Value> {
         let plain = read(&self.plain);
-        let key = name.strip_prefix("ansible_").filter(|bare| !plain.contains(*bare)).or_else(|| plain.contains(name).then_some(name))?;
+        let key = name
+            .strip_prefix("ansible_")
+            .filter(|bare| !plain.contains(*bare))
+            .or_else(|| plain.contains(name).then_some(name))?;
         // Most names are not facts, and that check is cheaper than the one for restricted names.
         read(&self.facts).get(key).filter(|_| facts::counts(name)).cloned()
     }
@@ -189,7 +192,12 @@ impl HostMemory {
 
 impl Fleet {
     /// Creates the variable store, with no facts.
-    pub fn new(inventory: Inventory, extra: IndexMap<String, Binding>, options: Options, loader: Arc<Loader>) -> Fleet {
+    pub fn new(
+        inventory: Inventory,
+        extra: IndexMap<String, Binding>,
+        options: Options,
+        loader: Arc<Loader>,
+    ) -> Fleet {
         Fleet {
             loader,
             written: Mutex::default(),
@@ -212,7 +220,8 @@ impl Fleet {
         }
     }
 
-    /// Returns how many lookups have run a program or sent a request, which may have changed anything.
+    /// Returns how many lookups have run a program or sent a request, which may have changed
+    /// anything.
     pub(crate) fn executed_lookups(&self) -> u64 {
         self.executed_lookups.load(Ordering::SeqCst)
     }
@@ -222,7 +231,8 @@ impl Fleet {
         self.warns_of_vars.store(true, Ordering::Relaxed);
     }
 
-    /// Emits the deprecation warning for a template that reads `vars`, if `warn_of_vars` has turned it on.
+    /// Emits the deprecation warning for a template that reads `vars`, if `warn_of_vars` has turned
+    /// it on.
     pub(crate) fn note_vars(&self) {
         if self.warns_of_vars.load(Ordering::Relaxed) {
             self.loader.warn(Diagnostic::input(
@@ -231,7 +241,8 @@ impl Fleet {
         }
     }
 
-    /// Returns the facts and variables collected for a host. On first use, creates them and loads the fact cache.
+    /// Returns the facts and variables collected for a host. On first use, creates them and loads
+    /// the fact cache.
     pub fn memory(&self, host: &str) -> Arc<HostMemory> {
         if let Some(memory) = read(&self.memories).get(host) {
             return memory.clone();
@@ -248,7 +259,9 @@ impl Fleet {
     pub fn layers(&self, host: &HostMemory) -> Layers {
         // Read this before the inventory, so that a concurrent change results in a new generation.
         let generation = self.generation.load(Ordering::Acquire);
-        if let Some((_, found)) = read(&host.layers).as_ref().filter(|(known, _)| *known == generation) {
+        if let Some((_, found)) =
+            read(&host.layers).as_ref().filter(|(known, _)| *known == generation)
+        {
             return found.clone();
         }
         let beside = read(&self.playbook_vars).clone();
@@ -263,8 +276,15 @@ impl Fleet {
         if lock(&self.written).contains(text) {
             return true;
         }
-        let holds = |binding: &Binding| matches!(binding, Binding::Source(node) if node.holds(text));
-        let of_host = || host.is_some_and(|host| self.layers(host).iter().any(|layer| layer.values().map(Var::binding).any(|b| holds(&b))));
+        let holds =
+            |binding: &Binding| matches!(binding, Binding::Source(node) if node.holds(text));
+        let of_host = || {
+            host.is_some_and(|host| {
+                self.layers(host)
+                    .iter()
+                    .any(|layer| layer.values().map(Var::binding).any(|b| holds(&b)))
+            })
+        };
         let found = self.loader.has_read(text) || self.extra.values().any(holds) || of_host();
         if found {
             lock(&self.written).insert(text.to_owned());
@@ -277,14 +297,21 @@ impl Fleet {
         if !self.has_unreadable.load(Ordering::Acquire) {
             return Ok(());
         }
-        let (inventory, beside_playbook) = (read(&self.inventory), read(&self.unreadable_beside_playbook));
-        let error = [inventory.unreadable(), &beside_playbook].into_iter().find_map(|files| files.error_for(host, &inventory));
+        let (inventory, beside_playbook) =
+            (read(&self.inventory), read(&self.unreadable_beside_playbook));
+        let error = [inventory.unreadable(), &beside_playbook]
+            .into_iter()
+            .find_map(|files| files.error_for(host, &inventory));
         error.map_or(Ok(()), |error| Err(Box::new(error.clone())))
     }
 
     /// Reads the `group_vars/` and `host_vars/` in a playbook's directory and switches to them.
     /// Errors in individual files are deferred to `require_variables`.
-    pub(crate) fn enter_playbook_dir(&self, dir: &std::path::Path, vault: &Arc<Vault>) -> Result<()> {
+    pub(crate) fn enter_playbook_dir(
+        &self,
+        dir: &std::path::Path,
+        vault: &Arc<Vault>,
+    ) -> Result<()> {
         let (vars, unreadable) = PlaybookVars::read_deferring(dir, vault)?;
         self.has_unreadable.fetch_or(!unreadable.is_empty(), Ordering::Release);
         *write(&self.unreadable_beside_playbook) = unreadable;
@@ -292,7 +319,8 @@ impl Fleet {
         Ok(())
     }
 
-    /// Switches to the `group_vars/` and `host_vars/` of another playbook, and invalidates cached values.
+    /// Switches to the `group_vars/` and `host_vars/` of another playbook, and invalidates cached
+    /// values.
     pub fn enter_playbook(&self, beside: PlaybookVars) {
         *write(&self.playbook_vars) = Arc::new(beside);
         self.invalidate_caches();
@@ -310,10 +338,13 @@ impl Fleet {
 
     /// Returns the `groups` variable: the hosts in each group.
     pub fn groups(&self) -> Value {
-        let all = || {
-            let inventory = read(&self.inventory);
-            Value::map(inventory.groups.keys().map(|name| (name, Value::list(inventory.hosts_of(name).iter().map(Value::str)))))
-        };
+        let all =
+            || {
+                let inventory = read(&self.inventory);
+                Value::map(inventory.groups.keys().map(|name| {
+                    (name, Value::list(inventory.hosts_of(name).iter().map(Value::str)))
+                }))
+            };
         lock(&self.groups).get_or_insert_with(all).clone()
     }
 
@@ -323,9 +354,11 @@ impl Fleet {
         self.generation.load(Ordering::Acquire)
     }
 
-    /// Returns a version number for cache invalidation that grows whenever a variable of this name may have changed on any host.
+    /// Returns a version number for cache invalidation that grows whenever a variable of this name
+    /// may have changed on any host.
     pub fn age(&self, name: &str) -> u64 {
-        self.changes.load(Ordering::Acquire) + lock(&self.set).get(name).copied().unwrap_or_default()
+        self.changes.load(Ordering::Acquire)
+            + lock(&self.set).get(name).copied().unwrap_or_default()
     }
 
     /// Records that variables have changed.
@@ -339,7 +372,8 @@ impl Fleet {
         lock(&self.groups).take();
     }
 
-    /// Stores facts for a host, named with or without `ansible_`, and updates the fact cache except in a plan.
+    /// Stores facts for a host, named with or without `ansible_`, and updates the fact cache except
+    /// in a plan.
     pub fn learn(&self, host: &str, facts: &Map) {
         let memory = self.memory(host);
         memory.learn(facts);
@@ -372,12 +406,15 @@ impl Fleet {
     /// Writes a host's facts to the fact cache, if there is one and this is not a plan.
     fn cache_facts(&self, host: &str, memory: &HostMemory) {
         // A plan changes nothing, not even the cache.
-        if let Some(cache) = self.options.cache.as_ref().filter(|_| !self.options.check && self.prediction.is_none()) {
+        if let Some(cache) =
+            self.options.cache.as_ref().filter(|_| !self.options.check && self.prediction.is_none())
+        {
             cache.store(host, &memory.by_name());
         }
     }
 
-    /// Stores the variables that `include_vars` read for a host, merging dictionaries if `hash_behaviour` is `merge`.
+    /// Stores the variables that `include_vars` read for a host, merging dictionaries if
+    /// `hash_behaviour` is `merge`.
     pub fn include(&self, host: &str, vars: IndexMap<String, Node>) {
         let memory = self.memory(host);
         let mut known = write(&memory.included);
@@ -424,14 +461,19 @@ pub fn extra_vars(option: &str, vault: &Vault) -> Result<IndexMap<String, Bindin
     let source = match option.strip_prefix('@') {
         Some(path) => {
             let source = language::source::Source::read(path);
-            let source = source.map_err(|e| e.note(format!("its variables are asked for by `-e {option}`")))?;
+            let source = source
+                .map_err(|e| e.note(format!("its variables are asked for by `-e {option}`")))?;
             vault.plain(source)?
         }
         None => language::source::Source::new("--extra-vars", option),
     };
     let mut vars = IndexMap::default();
     let trimmed = option.trim_start();
-    if !option.starts_with('@') && !trimmed.starts_with('{') && !trimmed.starts_with('[') && option.contains('=') {
+    if !option.starts_with('@')
+        && !trimmed.starts_with('{')
+        && !trimmed.starts_with('[')
+        && option.contains('=')
+    {
         for (name, node) in playbook::key_values(option, &source)? {
             vars.insert(name, Binding::Source(node));
         }
@@ -449,7 +491,9 @@ pub fn extra_vars(option: &str, vault: &Vault) -> Result<IndexMap<String, Bindin
             ));
         };
         for (key, value) in pairs {
-            let name = key.as_str().ok_or_else(|| Diagnostic::input("a variable's name must be text").at(key.place()))?;
+            let name = key.as_str().ok_or_else(|| {
+                Diagnostic::input("a variable's name must be text").at(key.place())
+            })?;
             vars.insert(name.to_string(), Binding::Source(value.clone()));
         }
     }

@@ -12,7 +12,10 @@ struct Runner {
 
 impl Runner {
     fn new() -> Runner {
-        let file = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../.github/action.yml")).unwrap();
+        let file = std::fs::read_to_string(
+            Path::new(env!("CARGO_MANIFEST_DIR")).join("../.github/action.yml"),
+        )
+        .unwrap();
         let action: serde_yaml::Value = serde_yaml::from_str(&file).unwrap();
         let text = |value: &serde_yaml::Value| value.as_str().unwrap().to_owned();
         let steps = action["runs"]["steps"].as_sequence().unwrap().iter();
@@ -32,8 +35,11 @@ impl Runner {
         let path = format!("{}:{}", self.at("bin").display(), std::env::var("PATH").unwrap());
         // These are the flags that GitHub uses for `shell: bash`.
         let mut bash = Command::new("bash");
-        bash.args(["--noprofile", "--norc", "-eo", "pipefail", "-c", script]).current_dir(self.folder.path());
-        bash.env("PATH", path).env("HOME", self.folder.path()).env("RUNNER_TEMP", self.folder.path());
+        bash.args(["--noprofile", "--norc", "-eo", "pipefail", "-c", script])
+            .current_dir(self.folder.path());
+        bash.env("PATH", path)
+            .env("HOME", self.folder.path())
+            .env("RUNNER_TEMP", self.folder.path());
         bash.env("GITHUB_STEP_SUMMARY", self.at("summary")).env("GITHUB_PATH", self.at("path"));
         bash.envs(variables.iter().copied()).output().unwrap()
     }
@@ -44,10 +50,18 @@ fn the_action_plans_and_applies_what_was_planned() {
     let runner = Runner::new();
     let target = runner.at("it's here");
     let mut playbook = "- hosts: all\n  gather_facts: false\n  tasks:\n".to_owned();
-    writeln!(playbook, "    - copy: {{dest: \"{}\", content: \"{{{{ word }}}}\"}}", target.display()).unwrap();
+    writeln!(
+        playbook,
+        "    - copy: {{dest: \"{}\", content: \"{{{{ word }}}}\"}}",
+        target.display()
+    )
+    .unwrap();
     std::fs::write(runner.at("site.yaml"), playbook).unwrap();
-    std::fs::write(runner.at("hosts.yaml"), "all: {hosts: {here: {ansible_connection: local}}}\n").unwrap();
-    let ended = |output: Output| assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    std::fs::write(runner.at("hosts.yaml"), "all: {hosts: {here: {ansible_connection: local}}}\n")
+        .unwrap();
+    let ended = |output: Output| {
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr))
+    };
     ended(runner.step("Install", &[]));
     let plan = ("PLAN", "plan.json");
     // Plans do not store command-line variables, which may be secret, so the apply needs them
@@ -55,7 +69,10 @@ fn the_action_plans_and_applies_what_was_planned() {
     let arguments = ("ARGUMENTS", "-e 'word=\"two words\"'");
     ended(runner.step("Plan", &[("INVENTORY", "hosts.yaml"), ("PLAYBOOK", ""), arguments, plan]));
     let comment = std::fs::read_to_string(runner.at("plan.md")).unwrap();
-    assert!(comment.starts_with("<!-- engine plan -->") && comment.contains("+two words"), "{comment}");
+    assert!(
+        comment.starts_with("<!-- engine plan -->") && comment.contains("+two words"),
+        "{comment}"
+    );
     assert_eq!(std::fs::read_to_string(runner.at("summary")).unwrap(), comment);
     assert!(!target.exists());
     ended(runner.step("Apply", &[arguments, plan]));

@@ -22,8 +22,12 @@ impl Project {
     /// Creates a project with `server` as its only Galaxy server.
     fn new(server: &Galaxy, requirements: &str) -> Project {
         let project = Project(tempfile::tempdir().unwrap());
-        let config = format!("[galaxy]\nserver_list = own\n[galaxy_server.own]\nurl = {}\n", server.url);
-        write(project.0.path(), &[("ansible.cfg", config.as_str()), ("requirements.yml", requirements)]);
+        let config =
+            format!("[galaxy]\nserver_list = own\n[galaxy_server.own]\nurl = {}\n", server.url);
+        write(
+            project.0.path(),
+            &[("ansible.cfg", config.as_str()), ("requirements.yml", requirements)],
+        );
         project
     }
 
@@ -41,11 +45,21 @@ impl Project {
             std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_engine"), &name).unwrap();
         }
         let mut command = Command::new(name);
-        command.args(words.split_whitespace()).current_dir(self.0.path()).env_clear().env("PATH", std::env::var_os("PATH").unwrap());
+        command
+            .args(words.split_whitespace())
+            .current_dir(self.0.path())
+            .env_clear()
+            .env("PATH", std::env::var_os("PATH").unwrap());
         command.env("HOME", self.at("home")).env("GIT_CONFIG_GLOBAL", "/dev/null");
         let output = command.output().unwrap();
-        let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).replace(&self.0.path().display().to_string(), "[here]");
-        CommandOutput { out: text(&output.stdout), err: text(&output.stderr), code: output.status.code().unwrap() }
+        let text = |bytes: &[u8]| {
+            String::from_utf8_lossy(bytes).replace(&self.0.path().display().to_string(), "[here]")
+        };
+        CommandOutput {
+            out: text(&output.stdout),
+            err: text(&output.stderr),
+            code: output.status.code().unwrap(),
+        }
     }
 
     /// Runs `engine install` with these options and asserts that it succeeds.
@@ -73,10 +87,21 @@ const COLLECTION: &str = "home/.ansible/collections/ansible_collections/acme";
 const ROLES: &str = "home/.ansible/roles";
 
 fn site() -> Site {
-    let site = Site::default().collection("acme.tools", "1.0.0", &[]).collection("acme.tools", "1.2.0", &[("acme.base", ">=1.0.0,<2.0.0")]);
-    let site = site.collection("acme.tools", "2.0.0-beta.1", &[]).collection("acme.tools", "1.1.0", &[]);
-    let site = site.collection("acme.base", "1.5.0", &[]).collection("acme.base", "2.0.0", &[]).collection("acme.base", "1.0.0", &[]);
-    let site = site.role("acme.web", "1.9.0", &[]).role("acme.web", "1.10.0", &["acme.common"]).role("acme.web", "0.1", &[]);
+    let site = Site::default().collection("acme.tools", "1.0.0", &[]).collection(
+        "acme.tools",
+        "1.2.0",
+        &[("acme.base", ">=1.0.0,<2.0.0")],
+    );
+    let site =
+        site.collection("acme.tools", "2.0.0-beta.1", &[]).collection("acme.tools", "1.1.0", &[]);
+    let site = site
+        .collection("acme.base", "1.5.0", &[])
+        .collection("acme.base", "2.0.0", &[])
+        .collection("acme.base", "1.0.0", &[]);
+    let site = site
+        .role("acme.web", "1.9.0", &[])
+        .role("acme.web", "1.10.0", &["acme.common"])
+        .role("acme.web", "0.1", &[]);
     site.role("acme.common", "v2", &[])
 }
 
@@ -87,7 +112,12 @@ fn installs_the_newest_with_dependencies_and_locks_them() {
     let server = site().start();
     let project = Project::new(&server, ROLE_AND_COLLECTION);
     let out = project.install("");
-    for line in ["+ collection acme.tools 1.2.0", "+ collection acme.base 1.5.0", "+ role acme.web 1.10.0", "+ role acme.common v2"] {
+    for line in [
+        "+ collection acme.tools 1.2.0",
+        "+ collection acme.base 1.5.0",
+        "+ role acme.web 1.10.0",
+        "+ role acme.common v2",
+    ] {
         assert!(out.contains(line), "{line}: {out}");
     }
     assert_eq!(project.read(&format!("{COLLECTION}/tools/plugins/modules/hello.py")), "1.2.0");
@@ -106,8 +136,10 @@ fn installs_the_newest_with_dependencies_and_locks_them() {
 #[test]
 fn a_lock_gives_the_same_to_others_until_it_is_upgraded() {
     let server = site().start();
-    let project =
-        Project::new(&server, "collections:\n  - name: acme.tools\n    version: '<1.2'\nroles:\n  - src: acme.web\n    version: 1.9.0\n");
+    let project = Project::new(
+        &server,
+        "collections:\n  - name: acme.tools\n    version: '<1.2'\nroles:\n  - src: acme.web\n    version: 1.9.0\n",
+    );
     project.install("");
     let lock = project.read("requirements.lock");
     let other = Project::new(&server, ROLE_AND_COLLECTION);
@@ -115,13 +147,22 @@ fn a_lock_gives_the_same_to_others_until_it_is_upgraded() {
     assert!(other.install("--locked").contains("+ collection acme.tools 1.1.0\n"));
     assert_eq!(other.read("requirements.lock"), lock);
     let shown = other.install("--upgrade --check");
-    assert!(shown.contains("~ collection acme.tools 1.1.0 -> 1.2.0\n") && other.read("requirements.lock") == lock, "{shown}");
+    assert!(
+        shown.contains("~ collection acme.tools 1.1.0 -> 1.2.0\n")
+            && other.read("requirements.lock") == lock,
+        "{shown}"
+    );
     let out = other.install("--upgrade");
-    assert!(out.contains("~ collection acme.tools 1.1.0 -> 1.2.0\n") && out.contains("~ role acme.web 1.9.0 -> 1.10.0\n"), "{out}");
+    assert!(
+        out.contains("~ collection acme.tools 1.1.0 -> 1.2.0\n")
+            && out.contains("~ role acme.web 1.9.0 -> 1.10.0\n"),
+        "{out}"
+    );
     assert_ne!(other.read("requirements.lock"), lock);
     // A requirement missing from the lock file fails with `--locked`. Otherwise it is resolved
     // without changing the other pins.
-    std::fs::write(project.at("requirements.yml"), "collections: [acme.tools, acme.base]\n").unwrap();
+    std::fs::write(project.at("requirements.yml"), "collections: [acme.tools, acme.base]\n")
+        .unwrap();
     assert!(project.refused("--locked").contains("does not have the collection `acme.base`"));
     let out = project.install("");
     assert!(out.contains("+ collection acme.base 2.0.0\n") && !out.contains("acme.tools"), "{out}");
@@ -133,7 +174,13 @@ fn what_fails_and_is_ignored_keeps_its_pin() {
     let project = Project::new(&server, ROLE_AND_COLLECTION);
     project.install("");
     let lock = project.read("requirements.lock");
-    write(project.0.path(), &[("requirements.yml", "roles: [acme.web]\ncollections: [{name: acme.tools, version: '>9'}]\n")]);
+    write(
+        project.0.path(),
+        &[(
+            "requirements.yml",
+            "roles: [acme.web]\ncollections: [{name: acme.tools, version: '>9'}]\n",
+        )],
+    );
     let said = project.called("ansible-galaxy", "install -r requirements.yml --ignore-errors");
     assert!(said.code == 0 && said.err.contains("acme.tools"), "{}", said.err);
     assert_eq!(project.read("requirements.lock"), lock);
@@ -147,12 +194,18 @@ fn contradictions_are_explained() {
         "collections:\n  - name: acme.tools\n    version: '>=1.2'\n  - name: acme.old\n  - name: acme.base\n    version: '>=1.5'\n",
     );
     let err = project.refused("");
-    for part in ["no version of the collection `acme.base` suits everybody", "requirements.yml:5 wants >=1.5", "acme.old 1.0.0 wants <1.5"]
-    {
+    for part in [
+        "no version of the collection `acme.base` suits everybody",
+        "requirements.yml:5 wants >=1.5",
+        "acme.old 1.0.0 wants <1.5",
+    ] {
         assert!(err.contains(part), "{part}: {err}");
     }
     for (requirements, said) in [
-        ("collections:\n  - name: acme.tools\n    version: 9.9.9\n", "there are 2.0.0-beta.1, 1.2.0, 1.1.0, 1.0.0"),
+        (
+            "collections:\n  - name: acme.tools\n    version: 9.9.9\n",
+            "there are 2.0.0-beta.1, 1.2.0, 1.1.0, 1.0.0",
+        ),
         ("collections: [acme.none]\n", "no galaxy server has the collection `acme.none`"),
         ("roles: [acme.none]\n", "no galaxy server has the role `acme.none`"),
         ("roles: [{src: acme.web, version: 7}]\n", "the role `acme.web` has no version `7`"),
@@ -165,7 +218,11 @@ fn contradictions_are_explained() {
     }
     assert!(!project.at("home/.ansible").exists(), "nothing is installed in part");
     // An older version may satisfy the constraints when the newest does not.
-    std::fs::write(project.at("requirements.yml"), "collections: [acme.tools, {name: acme.base, version: '>=2'}]\n").unwrap();
+    std::fs::write(
+        project.at("requirements.yml"),
+        "collections: [acme.tools, {name: acme.base, version: '>=2'}]\n",
+    )
+    .unwrap();
     let out = project.install("");
     assert!(out.contains("acme.tools 1.1.0") && out.contains("acme.base 2.0.0"), "{out}");
 }
@@ -194,12 +251,19 @@ fn tokens_stay_with_their_server() {
     let private = private.start();
     let project = Project::new(&private, "collections: [acme.base]\n");
     let err = project.refused("");
-    assert!(err.contains("401") && err.contains("Invalid token.") && err.contains("`token`"), "{err}");
+    assert!(
+        err.contains("401") && err.contains("Invalid token.") && err.contains("`token`"),
+        "{err}"
+    );
     let config = project.read("ansible.cfg") + "token = secret\n";
     std::fs::write(project.at("ansible.cfg"), config).unwrap();
     project.install("");
     assert!(private.requests().iter().any(|request| request.ends_with("Token secret")));
-    assert_eq!(archives.requests(), ["/download/acme-base-2.0.0.tar.gz"], "a redirection elsewhere says nothing of who asks");
+    assert_eq!(
+        archives.requests(),
+        ["/download/acme-base-2.0.0.tar.gz"],
+        "a redirection elsewhere says nothing of who asks"
+    );
     assert!(!project.read("requirements.lock").contains("secret"));
 }
 
@@ -223,9 +287,14 @@ fn what_is_not_as_announced_is_not_installed() {
     let honest = site().start();
     let project = Project::new(&honest, "roles: [acme.common]\n");
     project.install("");
-    let changed = Site::default().role("acme.common", "v2", &["acme.web"]).role("acme.web", "1", &[]).start();
+    let changed =
+        Site::default().role("acme.common", "v2", &["acme.web"]).role("acme.web", "1", &[]).start();
     let other = Project::new(&changed, "roles: [acme.common]\n");
-    std::fs::write(other.at("requirements.lock"), project.read("requirements.lock").replace(&honest.url, &changed.url)).unwrap();
+    std::fs::write(
+        other.at("requirements.lock"),
+        project.read("requirements.lock").replace(&honest.url, &changed.url),
+    )
+    .unwrap();
     assert!(other.refused("--locked").contains("is not what was locked"));
 }
 
@@ -233,13 +302,33 @@ fn what_is_not_as_announced_is_not_installed() {
 fn repository(folder: &Path) -> String {
     let git = |words: &[&str]| {
         let mut command = Command::new("git");
-        command.args(["-c", "user.name=me", "-c", "user.email=me@example.org", "-c", "init.defaultBranch=main"]).args(words);
-        assert!(command.current_dir(folder).env("GIT_CONFIG_GLOBAL", "/dev/null").status().unwrap().success());
+        command
+            .args([
+                "-c",
+                "user.name=me",
+                "-c",
+                "user.email=me@example.org",
+                "-c",
+                "init.defaultBranch=main",
+            ])
+            .args(words);
+        assert!(
+            command
+                .current_dir(folder)
+                .env("GIT_CONFIG_GLOBAL", "/dev/null")
+                .status()
+                .unwrap()
+                .success()
+        );
     };
     std::fs::create_dir_all(folder).unwrap();
     git(&["init", "--quiet"]);
     for version in ["1.0.0", "2.0.0"] {
-        let about = |name: &str| format!("namespace: acme\nname: {name}\nversion: {version}\ndependencies: {{acme.base: '*'}}\n");
+        let about = |name: &str| {
+            format!(
+                "namespace: acme\nname: {name}\nversion: {version}\ndependencies: {{acme.base: '*'}}\n"
+            )
+        };
         write(
             folder,
             &[
@@ -260,8 +349,12 @@ fn repositories_archives_and_folders_are_sources_too() {
     let server = site().start();
     let project = Project::new(&server, "");
     let url = repository(&project.at("repository"));
-    std::fs::write(project.at("web.tar.gz"), role_archive(&[("tasks/main.yml", "# packed\n")])).unwrap();
-    write(&project.at("mine"), &[("galaxy.yml", "namespace: acme\nname: mine\nversion: 0.1.0\n"), ("README.md", "one")]);
+    std::fs::write(project.at("web.tar.gz"), role_archive(&[("tasks/main.yml", "# packed\n")]))
+        .unwrap();
+    write(
+        &project.at("mine"),
+        &[("galaxy.yml", "namespace: acme\nname: mine\nversion: 0.1.0\n"), ("README.md", "one")],
+    );
     let requirements = format!(
         "roles:\n  - src: {url}\n    version: 1.0.0\n    name: tagged\n  - src: {url}\n    name: newest\n  - src: web.tar.gz\n  \
          - src: {}/download/acme.common/v2.tar.gz\n    name: loaded\n\
@@ -272,7 +365,10 @@ fn repositories_archives_and_folders_are_sources_too() {
     std::fs::write(project.at("requirements.yml"), requirements).unwrap();
     let out = project.install("");
     let role = |name: &str| project.read(&format!("{ROLES}/{name}/tasks/main.yml"));
-    assert_eq!((role("tagged").as_str(), role("newest").as_str(), role("web").as_str()), ("# 1.0.0\n", "# 2.0.0\n", "# packed\n"));
+    assert_eq!(
+        (role("tagged").as_str(), role("newest").as_str(), role("web").as_str()),
+        ("# 1.0.0\n", "# 2.0.0\n", "# packed\n")
+    );
     assert!(role("loaded").contains("acme.common"), "{out}");
     for line in [
         "collection acme.one 1.0.0",
@@ -286,14 +382,29 @@ fn repositories_archives_and_folders_are_sources_too() {
     // Branches stay pinned to their commit, but local directories are installed with their current
     // content.
     std::fs::write(project.at("mine/README.md"), "two").unwrap();
-    Command::new("git").args(["-C", &project.at("repository").display().to_string(), "checkout", "--quiet", "1.0.0"]).status().unwrap();
+    Command::new("git")
+        .args([
+            "-C",
+            &project.at("repository").display().to_string(),
+            "checkout",
+            "--quiet",
+            "1.0.0",
+        ])
+        .status()
+        .unwrap();
     let lock = project.read("requirements.lock");
     project.forget_installed();
     std::fs::remove_dir_all(project.at("home/.cache")).unwrap();
     project.install("--locked");
-    assert_eq!((role("newest").as_str(), project.read(&format!("{COLLECTION}/mine/README.md")).as_str()), ("# 2.0.0\n", "two"));
+    assert_eq!(
+        (role("newest").as_str(), project.read(&format!("{COLLECTION}/mine/README.md")).as_str()),
+        ("# 2.0.0\n", "two")
+    );
     assert_eq!(project.read("requirements.lock"), lock);
-    for requirements in ["- {src: --upload-pack=x, scm: git, name: x}\n", "- {src: 'git+file:///x', version: --output=x, name: x}\n"] {
+    for requirements in [
+        "- {src: --upload-pack=x, scm: git, name: x}\n",
+        "- {src: 'git+file:///x', version: --output=x, name: x}\n",
+    ] {
         std::fs::write(project.at("requirements.yml"), requirements).unwrap();
         assert!(project.refused("").contains("begins with a dash"));
     }
@@ -307,8 +418,13 @@ fn what_people_made_or_edited_stays() {
     assert!(project.refused("").contains("was not installed from anywhere"));
     assert_eq!(project.read(&format!("{ROLES}/acme.common/tasks/main.yml")), "# mine\n");
     project.install("--force");
-    std::fs::write(project.at(&format!("{ROLES}/acme.common/tasks/main.yml")), "# edited\n").unwrap();
-    std::fs::write(project.at("requirements.yml"), "roles: [{src: acme.web, version: 1.9.0, name: acme.common}]\n").unwrap();
+    std::fs::write(project.at(&format!("{ROLES}/acme.common/tasks/main.yml")), "# edited\n")
+        .unwrap();
+    std::fs::write(
+        project.at("requirements.yml"),
+        "roles: [{src: acme.web, version: 1.9.0, name: acme.common}]\n",
+    )
+    .unwrap();
     assert!(project.refused("").contains("was edited since it was installed"));
     assert!(project.install("--force").contains("~ role acme.common v2 -> 1.9.0"));
 }
@@ -322,38 +438,66 @@ fn called_as_ansible_galaxy() {
         assert_eq!(said.code, 0, "{words}: {}{}", said.out, said.err);
         said.out
     };
-    assert!(run("collection install acme.tools:==1.0.0").contains("acme.tools:1.0.0 was installed successfully\n"));
+    assert!(
+        run("collection install acme.tools:==1.0.0")
+            .contains("acme.tools:1.0.0 was installed successfully\n")
+    );
     // An installed version that satisfies the requirement is kept, even though a newer one exists.
     let out = run("install -r requirements.yml");
     assert!(
-        out.contains("- acme.web (1.10.0) was installed successfully\n") && out.contains("Nothing to do. All requested collections"),
+        out.contains("- acme.web (1.10.0) was installed successfully\n")
+            && out.contains("Nothing to do. All requested collections"),
         "{out}"
     );
-    assert!(run("role install acme.web").contains("- acme.web (1.10.0) is already installed, skipping.\n"));
-    assert!(run("collection install --upgrade acme.tools").contains("acme.tools:1.2.0 was installed successfully\n"));
+    assert!(
+        run("role install acme.web")
+            .contains("- acme.web (1.10.0) is already installed, skipping.\n")
+    );
+    assert!(
+        run("collection install --upgrade acme.tools")
+            .contains("acme.tools:1.2.0 was installed successfully\n")
+    );
     assert!(!project.at("requirements.lock").exists(), "only `engine install` makes a lock file");
     let list = run("collection list");
-    assert!(list.contains("# [here]/home/.ansible/collections/ansible_collections\n") && list.contains("\nacme.tools 1.2.0  \n"), "{list}");
+    assert!(
+        list.contains("# [here]/home/.ansible/collections/ansible_collections\n")
+            && list.contains("\nacme.tools 1.2.0  \n"),
+        "{list}"
+    );
     assert!(run("collection list --format json").contains("\"acme.tools\""));
-    assert!(run("list").contains("# [here]/home/.ansible/roles\n- acme.common, v2\n- acme.web, 1.10.0\n"));
+    assert!(
+        run("list")
+            .contains("# [here]/home/.ansible/roles\n- acme.common, v2\n- acme.web, 1.10.0\n")
+    );
     run("role remove acme.web");
     assert!(!project.at(&format!("{ROLES}/acme.web")).exists());
     run("collection init my.own");
-    assert!(run("collection build my/own").contains("Created collection for my.own at [here]/my-own-1.0.0.tar.gz\n"));
+    assert!(
+        run("collection build my/own")
+            .contains("Created collection for my.own at [here]/my-own-1.0.0.tar.gz\n")
+    );
     run("collection install my-own-1.0.0.tar.gz --offline");
     run("collection publish my-own-1.0.0.tar.gz");
     assert!(server.requests().iter().any(|request| request == "/api/v3/artifacts/collections/"));
-    assert!(run("collection verify acme.tools").contains("checksums for 'acme.tools:1.2.0' match the remote collection"));
+    assert!(
+        run("collection verify acme.tools")
+            .contains("checksums for 'acme.tools:1.2.0' match the remote collection")
+    );
     std::fs::write(project.at(&format!("{COLLECTION}/tools/README.md")), "edited").unwrap();
-    for (words, said) in
-        [("acme.tools", "modified content in the following files:\n    README.md\n"), ("acme.tools --offline", "`README.md` is another")]
-    {
+    for (words, said) in [
+        ("acme.tools", "modified content in the following files:\n    README.md\n"),
+        ("acme.tools --offline", "`README.md` is another"),
+    ] {
         let verified = project.called("ansible-galaxy", &format!("collection verify {words}"));
         assert!(verified.code == 1 && (verified.out + &verified.err).contains(said), "{said}");
     }
     run("collection download acme.tools -p away");
     let list = project.read("away/requirements.yml");
-    assert!(project.at("away/acme-base-1.5.0.tar.gz").exists() && list.contains("- name: acme-tools-1.2.0.tar.gz\n"), "{list}");
+    assert!(
+        project.at("away/acme-base-1.5.0.tar.gz").exists()
+            && list.contains("- name: acme-tools-1.2.0.tar.gz\n"),
+        "{list}"
+    );
     run("init web");
     let roles = project.at("web/tasks/main.yml");
     assert!(roles.exists());
@@ -375,22 +519,31 @@ fn servers_hear_of_builds_and_forget_roles() {
     run("role setup --remove 4");
     assert_eq!(run("role delete me web"), "Removed role acme.web\n");
     let asked = server.requests();
-    assert!(asked.iter().any(|request| request.starts_with("/api/v1/notification_secrets/4/")), "{asked:?}");
+    assert!(
+        asked.iter().any(|request| request.starts_with("/api/v1/notification_secrets/4/")),
+        "{asked:?}"
+    );
 }
 
 #[test]
 fn collections_for_another_ansible_are_left_out() {
     let mut site = site();
-    site.requires_ansible = [("1.2.0".into(), ">=2.99".into()), ("1.1.0".into(), ">=2.15.0,<3".into())].into();
+    site.requires_ansible =
+        [("1.2.0".into(), ">=2.99".into()), ("1.1.0".into(), ">=2.15.0,<3".into())].into();
     let server = site.start();
     let project = Project::new(&server, "collections: [acme.tools]\n");
     assert!(project.install("").contains("+ collection acme.tools 1.1.0"));
-    std::fs::write(project.at("requirements.yml"), "collections: [{name: acme.tools, version: 1.2.0}]\n").unwrap();
+    std::fs::write(
+        project.at("requirements.yml"),
+        "collections: [{name: acme.tools, version: 1.2.0}]\n",
+    )
+    .unwrap();
     let refused = project.refused("--upgrade");
     assert!(refused.contains("it is for ansible-core >=2.99"), "{refused}");
     std::fs::write(
         project.at("ansible.cfg"),
-        project.read("ansible.cfg") + "[defaults]\ncollections_on_ansible_version_mismatch = ignore\n",
+        project.read("ansible.cfg")
+            + "[defaults]\ncollections_on_ansible_version_mismatch = ignore\n",
     )
     .unwrap();
     let said = project.install("--upgrade");
@@ -409,7 +562,10 @@ fn new_roles_and_collections_are_copies_of_skeletons() {
     write(project.0.path(), &skeleton);
     let run = |words: &str| assert_eq!(project.called("ansible-galaxy", words).code, 0, "{words}");
     run("role init --role-skeleton sk web -e author=me");
-    assert_eq!((project.read("web/README.md"), project.read("web/templates/a.j2")), ("web by me\n".into(), "{{ kept }}\n".into()));
+    assert_eq!(
+        (project.read("web/README.md"), project.read("web/templates/a.j2")),
+        ("web by me\n".into(), "{{ kept }}\n".into())
+    );
     assert!(project.at("web/empty").is_dir() && !project.at("web/empty/.git_keep").exists());
     run("collection init --collection-skeleton sk acme.new -e author=me");
     assert_eq!(project.read("acme/new/README.md"), "new by me\n");
@@ -420,15 +576,30 @@ fn new_roles_and_collections_are_copies_of_skeletons() {
 fn plans_say_how_to_get_what_is_missing() {
     let server = site().start();
     let project = Project::new(&server, ROLE_AND_COLLECTION);
-    let site = |body: &str| std::fs::write(project.at("site.yaml"), format!("- hosts: localhost\n  gather_facts: false\n{body}")).unwrap();
-    for (body, what) in [("  roles: [acme.web]\n", "role `acme.web`"), ("  tasks: [{acme.tools.hello: }]\n", "collection `acme.tools`")] {
+    let site = |body: &str| {
+        std::fs::write(
+            project.at("site.yaml"),
+            format!("- hosts: localhost\n  gather_facts: false\n{body}"),
+        )
+        .unwrap()
+    };
+    for (body, what) in [
+        ("  roles: [acme.web]\n", "role `acme.web`"),
+        ("  tasks: [{acme.tools.hello: }]\n", "collection `acme.tools`"),
+    ] {
         site(body);
         for command in ["plan", "apply --yes", "check"] {
             let said = project.called("engine", &format!("{command} -i localhost, site.yaml"));
-            let hint = format!("hint: `engine install` installs it: `requirements.yml` lists the {what}\n");
+            let hint = format!(
+                "hint: `engine install` installs it: `requirements.yml` lists the {what}\n"
+            );
             assert!(format!("{}{}", said.out, said.err).contains(&hint), "{command}: {said:?}");
             // An earlier task might install the module, so `check` only warns.
-            assert_eq!(said.code, i32::from(command != "check" || what.starts_with("role")), "{command}: {said:?}");
+            assert_eq!(
+                said.code,
+                i32::from(command != "check" || what.starts_with("role")),
+                "{command}: {said:?}"
+            );
         }
     }
     project.install("");
@@ -446,11 +617,16 @@ fn signatures_are_asked_for_where_there_is_a_keyring() {
     let keys = tempfile::Builder::new().prefix("k").tempdir_in("/tmp").unwrap();
     let gpg = |words: &[&str]| {
         let mut command = Command::new("gpg");
-        command.env("GNUPGHOME", keys.path()).args(["--batch", "--quiet", "--passphrase", ""]).args(words).current_dir(project.0.path());
+        command
+            .env("GNUPGHOME", keys.path())
+            .args(["--batch", "--quiet", "--passphrase", ""])
+            .args(words)
+            .current_dir(project.0.path());
         assert!(command.status().unwrap().success(), "{words:?}");
     };
     project.called("ansible-galaxy", "collection install acme.base");
-    std::fs::copy(project.at(&format!("{COLLECTION}/base/MANIFEST.json")), project.at("manifest")).unwrap();
+    std::fs::copy(project.at(&format!("{COLLECTION}/base/MANIFEST.json")), project.at("manifest"))
+        .unwrap();
     for user in ["friend", "stranger"] {
         gpg(&["--quick-gen-key", user, "ed25519", "sign", "never"]);
         gpg(&["--local-user", user, "--output", user, "--detach-sign", "manifest"]);
@@ -463,7 +639,11 @@ fn signatures_are_asked_for_where_there_is_a_keyring() {
         assert_eq!(project.called("ansible-galaxy", &words).code == 0, is_good, "{signature}");
     }
     let unsigned = "collection install acme.tools --keyring ring --required-valid-signature-count";
-    assert_eq!([1, 0], [format!("{unsigned} +1"), format!("{unsigned} 1")].map(|words| project.called("ansible-galaxy", &words).code));
+    assert_eq!(
+        [1, 0],
+        [format!("{unsigned} +1"), format!("{unsigned} 1")]
+            .map(|words| project.called("ansible-galaxy", &words).code)
+    );
 }
 
 /// Runs the mock server for other clients and prints its URL. `ENGINE_GALAXY_SECONDS` sets how long
@@ -473,10 +653,17 @@ fn signatures_are_asked_for_where_there_is_a_keyring() {
 fn serves_others() {
     let mut site = site();
     for number in 0..15 {
-        site = site.role(&format!("many.r{number}"), "1.0", &[]).collection(&format!("many.c{number}"), "1.0.0", &[]);
+        site = site.role(&format!("many.r{number}"), "1.0", &[]).collection(
+            &format!("many.c{number}"),
+            "1.0.0",
+            &[],
+        );
     }
     let server = site.start();
     println!("{}", server.url);
-    let seconds = std::env::var("ENGINE_GALAXY_SECONDS").ok().and_then(|text| text.parse().ok()).unwrap_or(600);
+    let seconds = std::env::var("ENGINE_GALAXY_SECONDS")
+        .ok()
+        .and_then(|text| text.parse().ok())
+        .unwrap_or(600);
     std::thread::sleep(Duration::from_secs(seconds));
 }

@@ -1,10 +1,10 @@
 //! Checks that the manual shows the program's real output and refers only to things that exist.
 //!
 //! Each page gets its own temporary directory. A code block whose first line is `# NAME.EXT`
-//! becomes a file there. In `run_console_block` blocks, lines that start with `$ ` are run in order, and the
-//! lines below each command must match its output. `…` matches any text within a line or, on a line
-//! of its own, any number of lines. Timestamps and durations are ignored. Every host name refers to
-//! the local machine.
+//! becomes a file there. In `run_console_block` blocks, lines that start with `$ ` are run in
+//! order, and the lines below each command must match its output. `…` matches any text within a
+//! line or, on a line of its own, any number of lines. Timestamps and durations are ignored. Every
+//! host name refers to the local machine.
 //!
 //! Set `ENGINE_MANUAL=write` to update the pages with the actual output.
 
@@ -40,7 +40,10 @@ fn parts(text: &str) -> Vec<Part<'_>> {
             continue;
         }
         let inside: Vec<&str> = lines.by_ref().take_while(|line| *line != fence).collect();
-        let name = inside.first().and_then(|first| first.strip_prefix("# ")).filter(|name| name.contains('.') && !name.contains(' '));
+        let name = inside
+            .first()
+            .and_then(|first| first.strip_prefix("# "))
+            .filter(|name| name.contains('.') && !name.contains(' '));
         match name {
             _ if kind == "console" => parts.push(Part::Console(inside)),
             Some(name) if kind != "text" && kind != "sh" => parts.push(Part::File(name, inside)),
@@ -76,7 +79,9 @@ impl Sandbox {
 
     /// Relocates the paths in `text` into the temporary directory.
     fn relocate_paths(&self, text: &str) -> String {
-        let marked = ROOTS.iter().fold(text.to_owned(), |text, root| text.replace(root, &format!("\0{root}")));
+        let marked = ROOTS
+            .iter()
+            .fold(text.to_owned(), |text, root| text.replace(root, &format!("\0{root}")));
         marked.replace('\0', &self.folder.path().display().to_string())
     }
 
@@ -92,14 +97,26 @@ impl Sandbox {
 
     /// Runs a shell command as the manual's example user, `ann@desk`, and returns its output.
     fn run(&mut self, line: &str) -> String {
-        let programs = format!("{}:{}", self.at("programs").display(), std::env::var("PATH").unwrap());
+        let programs =
+            format!("{}:{}", self.at("programs").display(), std::env::var("PATH").unwrap());
         let line = format!("exec 2>&1; (exit {}); {}", self.code, self.relocate_paths(line));
         let mut command = Command::new("sh");
-        command.args(["-c", &line]).current_dir(self.at("home/ann/shop")).stdin(Stdio::null()).env_clear().env("PATH", programs);
-        command.env("HOME", self.at("home/ann")).env("XDG_STATE_HOME", self.at("state")).env("USER", "ann").env("LC_ALL", "C.UTF-8");
+        command
+            .args(["-c", &line])
+            .current_dir(self.at("home/ann/shop"))
+            .stdin(Stdio::null())
+            .env_clear()
+            .env("PATH", programs);
+        command
+            .env("HOME", self.at("home/ann"))
+            .env("XDG_STATE_HOME", self.at("state"))
+            .env("USER", "ann")
+            .env("LC_ALL", "C.UTF-8");
         let output = command.output().unwrap();
         self.code = output.status.code().unwrap();
-        let said = String::from_utf8(output.stdout).unwrap().replace(&self.folder.path().display().to_string(), "");
+        let said = String::from_utf8(output.stdout)
+            .unwrap()
+            .replace(&self.folder.path().display().to_string(), "");
         let machine = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap();
         owned_by("ann", &said).replace(&format!("ann@{}", machine.trim()), "ann@desk")
     }
@@ -109,8 +126,10 @@ impl Sandbox {
 fn mask_times(line: &str) -> String {
     let word = |word: &str| {
         let bare = word.trim_end_matches([',', '.', ':', ';']);
-        let lasts = bare.strip_suffix('s').is_some_and(|n| n.contains('.') && n.parse::<f64>().is_ok());
-        let stamp = bare.len() == 20 && bare.starts_with("20") && bare.ends_with('Z') && bare.contains('T');
+        let lasts =
+            bare.strip_suffix('s').is_some_and(|n| n.contains('.') && n.parse::<f64>().is_ok());
+        let stamp =
+            bare.len() == 20 && bare.starts_with("20") && bare.ends_with('Z') && bare.contains('T');
         if lasts || stamp { word.replace(bare, "…") } else { word.to_owned() }
     };
     line.split(' ').map(word).collect::<Vec<_>>().join(" ").trim_end().to_owned()
@@ -133,8 +152,12 @@ fn line_matches(said: &str, shown: &str) -> bool {
 fn output_matches(said: &[&str], shown: &[&str]) -> bool {
     match (shown.split_first(), said.split_first()) {
         (None, rest) => rest.is_none(),
-        (Some((first, after)), _) if first.trim() == "…" => (0..=said.len()).any(|skipped| output_matches(&said[skipped..], after)),
-        (Some((first, after)), Some((line, rest))) => line_matches(line, first) && output_matches(rest, after),
+        (Some((first, after)), _) if first.trim() == "…" => {
+            (0..=said.len()).any(|skipped| output_matches(&said[skipped..], after))
+        }
+        (Some((first, after)), Some((line, rest))) => {
+            line_matches(line, first) && output_matches(rest, after)
+        }
         (Some(_), None) => false,
     }
 }
@@ -150,7 +173,10 @@ fn sorted(lines: &[&str]) -> Vec<String> {
 fn run_console_block(desk: &mut Sandbox, lines: &[&str]) -> (String, String) {
     let (mut right, mut wrong, mut rest) = (String::new(), String::new(), lines);
     while let Some((first, mut after)) = rest.split_first() {
-        let mut line = first.strip_prefix("$ ").unwrap_or_else(|| panic!("`{first}` is no command")).to_owned();
+        let mut line = first
+            .strip_prefix("$ ")
+            .unwrap_or_else(|| panic!("`{first}` is no command"))
+            .to_owned();
         writeln!(right, "{first}").unwrap();
         while line.ends_with('\\') {
             writeln!(right, "{}", after[0]).unwrap();
@@ -198,8 +224,10 @@ fn check_page(path: &Path) -> String {
 
 fn pages() -> Vec<PathBuf> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let docs = std::fs::read_dir(root.join("engine/docs")).unwrap().map(|entry| entry.unwrap().path());
-    docs.chain(["README.md", "CHANGELOG.md", "tests/README.md"].map(|name| root.join(name))).collect()
+    let docs =
+        std::fs::read_dir(root.join("engine/docs")).unwrap().map(|entry| entry.unwrap().path());
+    docs.chain(["README.md", "CHANGELOG.md", "tests/README.md"].map(|name| root.join(name)))
+        .collect()
 }
 
 #[test]
@@ -209,16 +237,26 @@ fn every_page_shows_what_the_program_prints() {
         let all: Vec<_> = pages.iter().map(|page| scope.spawn(|| check_page(page))).collect();
         all.into_iter().map(|page| page.join().unwrap()).collect()
     });
-    assert!(wrong.is_empty(), "`ENGINE_MANUAL=write` puts what is printed into the pages\n\n{wrong}");
+    assert!(
+        wrong.is_empty(),
+        "`ENGINE_MANUAL=write` puts what is printed into the pages\n\n{wrong}"
+    );
 }
 
 /// Returns the commands that a page mentions without running them: in inline code or in blocks
 /// other than `run_console_block`.
 fn mentioned_commands(text: &str) -> Vec<String> {
-    let lines = parts(text).into_iter().filter_map(|part| if let Part::Line(line) = part { Some(line) } else { None });
-    let code = lines.flat_map(|line| if line.contains('`') { line.split('`').skip(1).step_by(2).collect() } else { vec![line] });
-    let commands = code.filter_map(|code| code.trim_start_matches(['$', '-', ' ']).trim_start_matches("run: ").strip_prefix("engine "));
-    let ended = commands.map(|command| command.split(['>', '|', '#']).next().unwrap_or_default().replace('…', ""));
+    let lines = parts(text)
+        .into_iter()
+        .filter_map(|part| if let Part::Line(line) = part { Some(line) } else { None });
+    let code = lines.flat_map(|line| {
+        if line.contains('`') { line.split('`').skip(1).step_by(2).collect() } else { vec![line] }
+    });
+    let commands = code.filter_map(|code| {
+        code.trim_start_matches(['$', '-', ' ']).trim_start_matches("run: ").strip_prefix("engine ")
+    });
+    let ended = commands
+        .map(|command| command.split(['>', '|', '#']).next().unwrap_or_default().replace('…', ""));
     ended.filter(|command| !command.starts_with("COMMAND")).collect()
 }
 
@@ -242,7 +280,10 @@ fn every_command_has_the_options_that_pages_name() {
 /// Returns the URL fragment that Git forges generate for a heading.
 fn anchor(heading: &str) -> String {
     let kept = heading.trim_start_matches('#').trim().to_lowercase();
-    kept.chars().filter(|c| c.is_alphanumeric() || [' ', '-', '_'].contains(c)).map(|c| if c == ' ' { '-' } else { c }).collect()
+    kept.chars()
+        .filter(|c| c.is_alphanumeric() || [' ', '-', '_'].contains(c))
+        .map(|c| if c == ' ' { '-' } else { c })
+        .collect()
 }
 
 #[test]
@@ -250,11 +291,17 @@ fn every_link_leads_somewhere() {
     let mut wrong = Vec::new();
     for page in pages() {
         let text = std::fs::read_to_string(&page).unwrap();
-        for link in text.split("](").skip(1).filter_map(|rest| rest.split(')').next()).filter(|link| !link.contains("://")) {
+        for link in text
+            .split("](")
+            .skip(1)
+            .filter_map(|rest| rest.split(')').next())
+            .filter(|link| !link.contains("://"))
+        {
             let (file, place) = link.split_once('#').unwrap_or((link, ""));
             let file = if file.is_empty() { page.clone() } else { page.with_file_name(file) };
             let headings = std::fs::read_to_string(&file).unwrap_or_default();
-            let found = place.is_empty() || headings.lines().any(|line| line.starts_with('#') && anchor(line) == place);
+            let found = place.is_empty()
+                || headings.lines().any(|line| line.starts_with('#') && anchor(line) == place);
             if !file.exists() || !found {
                 wrong.push(format!("{}: {link}", page.display()));
             }
@@ -273,11 +320,14 @@ fn maps_of_the_code_name_what_is_there() {
     for page in ["engine/README.md", "modules/README.md", ".github/CONTRIBUTING.md"] {
         let text = std::fs::read_to_string(root.join(page)).unwrap();
         // These look like source paths but are not, such as directories on a host.
-        for name in
-            path.captures_iter(&text).map(|found| found.extract::<1>().1[0]).filter(|name| !["runs/", "guards/", "mod.rs"].contains(name))
+        for name in path
+            .captures_iter(&text)
+            .map(|found| found.extract::<1>().1[0])
+            .filter(|name| !["runs/", "guards/", "mod.rs"].contains(name))
         {
             count += 1;
-            let places = ["", "engine/src", "engine/src/apply", "modules", "modules/src", "engine/tests"];
+            let places =
+                ["", "engine/src", "engine/src/apply", "modules", "modules/src", "engine/tests"];
             if !places.iter().any(|place| root.join(place).join(name).exists()) {
                 wrong.push(format!("{page}: {name}"));
             }

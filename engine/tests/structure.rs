@@ -5,13 +5,26 @@ use petgraph::graphmap::DiGraphMap;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-const CRATES: [&str; 6] =
-    ["engine/src", "engine/language/src", "engine/services/src", "modules/src", "modules/host/src", "modules/protocol/src"];
+const CRATES: [&str; 6] = [
+    "engine/src",
+    "engine/language/src",
+    "engine/services/src",
+    "modules/src",
+    "modules/host/src",
+    "modules/protocol/src",
+];
 
 /// Lists a crate's source files, excluding tests.
 fn files(folder: &Path) -> Vec<PathBuf> {
-    let is_test = |path: &Path| path.file_stem().is_some_and(|name| name.to_string_lossy().ends_with("tests") || name == "test_support");
-    let paths = std::fs::read_dir(folder).unwrap().flatten().map(|entry| entry.path()).filter(|path| !is_test(path));
+    let is_test = |path: &Path| {
+        path.file_stem()
+            .is_some_and(|name| name.to_string_lossy().ends_with("tests") || name == "test_support")
+    };
+    let paths = std::fs::read_dir(folder)
+        .unwrap()
+        .flatten()
+        .map(|entry| entry.path())
+        .filter(|path| !is_test(path));
     paths
         .flat_map(|path| if path.is_dir() { files(&path) } else { vec![path] })
         .filter(|path| path.extension().is_some_and(|end| end == "rs"))
@@ -28,7 +41,13 @@ fn names(code: &str, from: &str) -> BTreeSet<String> {
         for (at, letter) in rest.char_indices() {
             let is_word = letter.is_alphanumeric() || letter == '_';
             if is_word && is_start && depth <= 1 {
-                found.insert(rest[at..].split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap_or_default().to_owned());
+                found.insert(
+                    rest[at..]
+                        .split(|c: char| !c.is_alphanumeric() && c != '_')
+                        .next()
+                        .unwrap_or_default()
+                        .to_owned(),
+                );
             }
             is_start = matches!(letter, '{' | ',') || is_start && letter.is_whitespace();
             depth = match letter {
@@ -48,17 +67,30 @@ fn names(code: &str, from: &str) -> BTreeSet<String> {
 fn deprecated_paths_are_not_used() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let last_name = regex::Regex::new(r"(\w+)[,;}]").unwrap();
-    let sources = CRATES.iter().flat_map(|place| files(&root.join(place))).filter(|path| !path.to_string_lossy().contains("compat"));
-    let sources: Vec<(PathBuf, String)> = sources.map(|path| (path.clone(), std::fs::read_to_string(path).unwrap())).collect();
+    let sources = CRATES
+        .iter()
+        .flat_map(|place| files(&root.join(place)))
+        .filter(|path| !path.to_string_lossy().contains("compat"));
+    let sources: Vec<(PathBuf, String)> =
+        sources.map(|path| (path.clone(), std::fs::read_to_string(path).unwrap())).collect();
     for (name, place) in [("modules", "modules/src"), ("host", "modules/host/src")] {
         let compat = std::fs::read_to_string(root.join(place).join("compat.rs")).unwrap();
-        let top_level: String = compat.split("pub(crate) mod").next().unwrap().lines().filter(|line| !line.starts_with("//")).collect();
-        let deprecated: BTreeSet<String> = last_name.captures_iter(&top_level).map(|found| found[1].to_owned()).collect();
+        let top_level: String = compat
+            .split("pub(crate) mod")
+            .next()
+            .unwrap()
+            .lines()
+            .filter(|line| !line.starts_with("//"))
+            .collect();
+        let deprecated: BTreeSet<String> =
+            last_name.captures_iter(&top_level).map(|found| found[1].to_owned()).collect();
         assert!(deprecated.len() > 10, "{deprecated:?}");
         for (path, code) in &sources {
             let is_own = path.starts_with(root.join(place));
-            let used = names(code, &if is_own { "crate::".to_owned() } else { format!("use {name}::") });
-            let used: Vec<&String> = used.intersection(&deprecated).filter(|name| *name != "self").collect();
+            let used =
+                names(code, &if is_own { "crate::".to_owned() } else { format!("use {name}::") });
+            let used: Vec<&String> =
+                used.intersection(&deprecated).filter(|name| *name != "self").collect();
             assert!(used.is_empty(), "{} uses {used:?}", path.display());
         }
     }
@@ -67,8 +99,10 @@ fn deprecated_paths_are_not_used() {
 #[test]
 fn folders_import_only_from_those_below() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let (tests, visibility) =
-        (regex::Regex::new(r"(?s)#\[cfg\(test\)\]\s*mod tests \{.*").unwrap(), regex::Regex::new(r"pub\(in [^)]*\)").unwrap());
+    let (tests, visibility) = (
+        regex::Regex::new(r"(?s)#\[cfg\(test\)\]\s*mod tests \{.*").unwrap(),
+        regex::Regex::new(r"pub\(in [^)]*\)").unwrap(),
+    );
     let (mut count, mut circles) = (0, Vec::new());
     for place in CRATES {
         let source = root.join(place);
@@ -77,8 +111,11 @@ fn folders_import_only_from_those_below() {
             .iter()
             .filter_map(|path| {
                 let within = path.strip_prefix(&source).unwrap().with_extension("");
-                let module: Vec<String> =
-                    within.iter().map(|part| part.to_string_lossy().into_owned()).filter(|part| part != "mod").collect();
+                let module: Vec<String> = within
+                    .iter()
+                    .map(|part| part.to_string_lossy().into_owned())
+                    .filter(|part| part != "mod")
+                    .collect();
                 let code: String = std::fs::read_to_string(path)
                     .unwrap()
                     .lines()
@@ -88,18 +125,27 @@ fn folders_import_only_from_those_below() {
                 let code = visibility.replace_all(&tests.replace(&code, ""), "pub").into_owned();
                 let mut names = names(&code, "crate::");
                 names.extend(self::names(&code, &format!(" {}", "super::".repeat(module.len()))));
-                let own = module.first().filter(|name| !["compat", "lib", "main"].contains(&name.as_str()))?.clone();
+                let own = module
+                    .first()
+                    .filter(|name| !["compat", "lib", "main"].contains(&name.as_str()))?
+                    .clone();
                 Some((own, names))
             })
             .collect();
         for (own, names) in &found {
-            for other in names.iter().filter(|other| *other != own && found.iter().any(|(known, _)| known == *other)) {
+            for other in names
+                .iter()
+                .filter(|other| *other != own && found.iter().any(|(known, _)| known == *other))
+            {
                 imports.add_edge(own, other, ());
                 count += 1;
             }
         }
         circles.extend(
-            tarjan_scc(&imports).into_iter().filter(|circle| circle.len() > 1).map(|circle| format!("{place}: {}", circle.join(", "))),
+            tarjan_scc(&imports)
+                .into_iter()
+                .filter(|circle| circle.len() > 1)
+                .map(|circle| format!("{place}: {}", circle.join(", "))),
         );
     }
     assert_eq!(circles, Vec::<String>::new());

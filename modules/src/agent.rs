@@ -51,8 +51,8 @@ use work::{Log, answer, failed};
 /// How long a module may overrun its timeout before the agent gives up on it and exits.
 const OVERRUN_GRACE: Duration = Duration::from_secs(10);
 
-/// Runs the full agent on stdin and stdout until the connection ends. `claim` is the encoded identity of a run for which to lock this host
-/// against other runs.
+/// Runs the full agent on stdin and stdout until the connection ends. `claim` is the encoded
+/// identity of a run for which to lock this host against other runs.
 pub fn main(claim: Option<&str>) -> ExitCode {
     scope::allow();
     ending::listen();
@@ -70,12 +70,21 @@ pub fn main_of_core(claim: Option<&str>) -> ExitCode {
     ended(input.and_then(|input| serve_modules(CORE, start, input, Unbuffered, panics::END_ALL)))
 }
 
-/// Runs the full agent in a process that was the core agent, resuming from the state that it left in the file descriptor `descriptor`.
+/// Runs the full agent in a process that was the core agent, resuming from the state that it left
+/// in the file descriptor `descriptor`.
 pub fn take_over(descriptor: &str) -> ExitCode {
     scope::allow();
     let handover = Handover::read(descriptor);
     ending::listen();
-    let serve = |handover| serve_modules(FULL, Start::After(Box::new(handover)), io::stdin(), Unbuffered, panics::END_ALL);
+    let serve = |handover| {
+        serve_modules(
+            FULL,
+            Start::After(Box::new(handover)),
+            io::stdin(),
+            Unbuffered,
+            panics::END_ALL,
+        )
+    };
     ended(handover.and_then(serve))
 }
 
@@ -101,7 +110,11 @@ fn ended(done: io::Result<()>) -> ExitCode {
 ///
 /// # Errors
 /// The connection breaks, a message is malformed, or a module keeps running after its timeout.
-pub fn serve(claim: Option<RunIdentity>, input: impl Read + Send + 'static, output: impl Write) -> io::Result<()> {
+pub fn serve(
+    claim: Option<RunIdentity>,
+    input: impl Read + Send + 'static,
+    output: impl Write,
+) -> io::Result<()> {
     serve_modules(FULL, Start::Full(claim), input, output, panics::END_ALL)
 }
 
@@ -155,7 +168,8 @@ fn serve_modules(
         Start::After(handover) => handover.restore(&mut host)?,
     };
     ending::watch(&children, &to_main);
-    let (from_reader, ender, held) = (to_main.clone(), Arc::clone(&children), Arc::new(AtomicBool::new(is_held)));
+    let (from_reader, ender, held) =
+        (to_main.clone(), Arc::clone(&children), Arc::new(AtomicBool::new(is_held)));
     let hold = Arc::clone(&held);
     thread::spawn(move || {
         let end = receive(input, (&to_runner, &to_blobs, &from_reader), &mut download, &hold);
@@ -165,7 +179,9 @@ fn serve_modules(
             let _ = from_reader.send(Event::Lost(error));
         }
     });
-    let runner = thread::spawn(move || run_all((find, full), host, (&user, progress), &jobs, &to_main, &held));
+    let runner = thread::spawn(move || {
+        run_all((find, full), host, (&user, progress), &jobs, &to_main, &held)
+    });
     let end = answer_all(&mut Output::new(output), &events, &children);
     if children.end() {
         // Interrupting this program would be worse than letting it finish. Its result is journalled
@@ -195,7 +211,14 @@ fn greet(output: &mut impl Write, user: &str, claim: Option<RunIdentity>) -> io:
     }
     tracing::debug!(user, pid = std::process::id(), takes_lock = claim.is_some(), "started");
     let notices = store::take_notices();
-    let hello = FromAgent::Hello { version: messages::VERSION.to_string(), user: user.to_owned(), owed, tree, claimed, notices };
+    let hello = FromAgent::Hello {
+        version: messages::VERSION.to_string(),
+        user: user.to_owned(),
+        owed,
+        tree,
+        claimed,
+        notices,
+    };
     messages::write_frame(output, &hello)?;
     let mut progress = Progress::default();
     progress.log.steps.claim = claim;
@@ -257,29 +280,51 @@ impl Event {
 /// content, and the main thread for responses that need no module.
 type Outlets<'a> = (&'a Sender<ToAgent>, &'a SyncSender<Piece>, &'a Sender<Event>);
 
-/// Reads messages from the controller and routes them to the runner or to the module that waits for content, until `Stop`. Fails when the
-/// connection ends.
-fn receive(mut input: impl Read, (jobs, blobs, answers): Outlets<'_>, download: &mut Download, held: &AtomicBool) -> io::Result<()> {
+/// Reads messages from the controller and routes them to the runner or to the module that waits for
+/// content, until `Stop`. Fails when the connection ends.
+fn receive(
+    mut input: impl Read,
+    (jobs, blobs, answers): Outlets<'_>,
+    download: &mut Download,
+    held: &AtomicBool,
+) -> io::Result<()> {
     loop {
-        let message = messages::read_frame(&mut input)?.ok_or_else(|| io::Error::from(io::ErrorKind::UnexpectedEof))?;
+        let message = messages::read_frame(&mut input)?
+            .ok_or_else(|| io::Error::from(io::ErrorKind::UnexpectedEof))?;
         rollback::access::hear();
         // Both receivers live as long as the runner, which only ends after `Stop` or with the
         // process.
         let _ = match message {
-            ToAgent::Blob { hash, data, last } if hash.starts_with(FULL_AGENT) => download.add(hash, &data, last),
+            ToAgent::Blob { hash, data, last } if hash.starts_with(FULL_AGENT) => {
+                download.add(hash, &data, last)
+            }
             ToAgent::NoBlob { hash, why } if hash.starts_with(FULL_AGENT) => download.fail(why),
-            ToAgent::Blob { hash, data, last } => blobs.send(Piece { hash, data: Data::Bytes(data, last) }).ok(),
-            ToAgent::LargeBlob { hash, size } => blobs.send(Piece { hash, data: Data::Much(size) }).ok(),
+            ToAgent::Blob { hash, data, last } => {
+                blobs.send(Piece { hash, data: Data::Bytes(data, last) }).ok()
+            }
+            ToAgent::LargeBlob { hash, size } => {
+                blobs.send(Piece { hash, data: Data::Much(size) }).ok()
+            }
             ToAgent::NoBlob { hash, why } => blobs.send(Piece { hash, data: Data::None(why) }).ok(),
-            ToAgent::SmallBlobs(all) => blobs.send(Piece { hash: String::new(), data: Data::Small(all) }).ok(),
-            ToAgent::PackageFiles(all) => blobs.send(Piece { hash: String::new(), data: Data::Packages(all) }).ok(),
+            ToAgent::SmallBlobs(all) => {
+                blobs.send(Piece { hash: String::new(), data: Data::Small(all) }).ok()
+            }
+            ToAgent::PackageFiles(all) => {
+                blobs.send(Piece { hash: String::new(), data: Data::Packages(all) }).ok()
+            }
             // Respond immediately: the requesting host is waiting in the middle of a task, and this
             // host may be too.
-            ToAgent::FindPackageFiles(names) => answers.send(Event::say(FromAgent::PackageFiles(installed_files(&names)))).ok(),
+            ToAgent::FindPackageFiles(names) => {
+                answers.send(Event::say(FromAgent::PackageFiles(installed_files(&names)))).ok()
+            }
             // An interrupted run asks for this while a task may still occupy the runner.
             ToAgent::PutBack(id) => {
                 let answers = answers.clone();
-                thread::spawn(move || answers.send(Event::say(FromAgent::Guard(rollback::access::put_back(&id)))).is_ok());
+                thread::spawn(move || {
+                    answers
+                        .send(Event::say(FromAgent::Guard(rollback::access::put_back(&id))))
+                        .is_ok()
+                });
                 continue;
             }
             ToAgent::Hold => {
@@ -307,7 +352,8 @@ fn receive(mut input: impl Read, (jobs, blobs, answers): Outlets<'_>, download: 
 pub fn work_off(input: impl Read) -> io::Result<()> {
     let mut job = Job::receive(input)?;
     let mut host = Host::new(Box::new(Brought(std::mem::take(&mut job.contents))));
-    let (children, watched, limit) = (host.children(), job.clone(), Duration::from_secs(job.seconds));
+    let (children, watched, limit) =
+        (host.children(), job.clone(), Duration::from_secs(job.seconds));
     let (over, ended) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicBool::new(false)));
     let (late, done) = (Arc::clone(&over), Arc::clone(&ended));
     thread::spawn(move || {
@@ -330,7 +376,8 @@ pub fn work_off(input: impl Read) -> io::Result<()> {
             std::process::exit(1);
         });
     }
-    let response = answer(registry::find, &mut host, job.request.clone(), None, &mut Log::default());
+    let response =
+        answer(registry::find, &mut host, job.request.clone(), None, &mut Log::default());
     ended.store(true, Ordering::SeqCst);
     if over.load(Ordering::SeqCst) {
         // The other thread records the timeout and exits the process.
@@ -339,14 +386,21 @@ pub fn work_off(input: impl Read) -> io::Result<()> {
     job.finish(response)
 }
 
-/// Writes the other threads' messages to the controller until the agent stops, loses the connection or hands over. Fails if a module panics
-/// or overruns its timeout by `OVERRUN_GRACE`.
-fn answer_all(output: &mut Output<impl Write>, events: &Receiver<Event>, children: &Children) -> io::Result<()> {
+/// Writes the other threads' messages to the controller until the agent stops, loses the connection
+/// or hands over. Fails if a module panics or overruns its timeout by `OVERRUN_GRACE`.
+fn answer_all(
+    output: &mut Output<impl Write>,
+    events: &Receiver<Event>,
+    children: &Children,
+) -> io::Result<()> {
     let mut running: Option<AtWork> = None;
     loop {
         let due = output.due().map(|due| due.saturating_duration_since(Instant::now()));
-        let overrun =
-            || running.as_ref().and_then(|at_work| Some((at_work.limit? + OVERRUN_GRACE).saturating_sub(at_work.since.elapsed())));
+        let overrun = || {
+            running.as_ref().and_then(|at_work| {
+                Some((at_work.limit? + OVERRUN_GRACE).saturating_sub(at_work.since.elapsed()))
+            })
+        };
         let event = match due.or_else(overrun) {
             Some(left) => events.recv_timeout(left),
             None => events.recv().map_err(|_| RecvTimeoutError::Disconnected),
@@ -378,7 +432,11 @@ fn answer_all(output: &mut Output<impl Write>, events: &Receiver<Event>, childre
                 if !ending::is_told() {
                     rollback::access::left();
                 }
-                return if error.kind() == io::ErrorKind::UnexpectedEof { Ok(()) } else { Err(error) };
+                return if error.kind() == io::ErrorKind::UnexpectedEof {
+                    Ok(())
+                } else {
+                    Err(error)
+                };
             }
             Ok(Event::Panicked(said)) => {
                 ending::is_at_work(false);
@@ -387,11 +445,16 @@ fn answer_all(output: &mut Output<impl Write>, events: &Receiver<Event>, childre
                 }
                 return Err(io::Error::other(said));
             }
-            Err(RecvTimeoutError::Disconnected) => return Err(io::Error::other("the thread that runs modules ended")),
+            Err(RecvTimeoutError::Disconnected) => {
+                return Err(io::Error::other("the thread that runs modules ended"));
+            }
             Err(RecvTimeoutError::Timeout) => {
                 children.end();
                 if let Some(AtWork { id, limit: Some(limit), .. }) = running {
-                    let why = format!("gave up: the module did not end within its time limit of {} s", limit.as_secs());
+                    let why = format!(
+                        "gave up: the module did not end within its time limit of {} s",
+                        limit.as_secs()
+                    );
                     give_up(output, id, Failure::new(why))?;
                 }
                 return Err(io::Error::from(io::ErrorKind::TimedOut));
@@ -415,10 +478,26 @@ pub fn pin_name_service() {
     #[cfg(target_env = "gnu")]
     {
         unsafe extern "C" {
-            fn __nss_configure_lookup(database: *const std::ffi::c_char, sources: *const std::ffi::c_char) -> std::ffi::c_int;
+            fn __nss_configure_lookup(
+                database: *const std::ffi::c_char,
+                sources: *const std::ffi::c_char,
+            ) -> std::ffi::c_int;
         }
-        let files = [c"passwd", c"group", c"shadow", c"gshadow", c"initgroups", c"services", c"protocols", c"networks", c"ethers", c"rpc"];
-        for (database, sources) in files.into_iter().map(|database| (database, c"files")).chain([(c"hosts", c"files dns")]) {
+        let files = [
+            c"passwd",
+            c"group",
+            c"shadow",
+            c"gshadow",
+            c"initgroups",
+            c"services",
+            c"protocols",
+            c"networks",
+            c"ethers",
+            c"rpc",
+        ];
+        for (database, sources) in
+            files.into_iter().map(|database| (database, c"files")).chain([(c"hosts", c"files dns")])
+        {
             // SAFETY: both arguments are NUL-terminated static literals, and glibc copies what it
             // keeps. No other thread is running yet, as this function's documentation requires.
             // glibc rejects an unknown database, which is harmless.

@@ -1,4 +1,5 @@
-//! The core agent without the controller's dependencies, for embedding in a release or for another architecture.
+//! The core agent without the controller's dependencies, for embedding in a release or for another
+//! architecture.
 
 fn main() -> std::process::ExitCode {
     modules::agent::program::core()

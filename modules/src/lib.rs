@@ -1,5 +1,11 @@
 //! The modules by subject, their registry, and the agent that runs them on a host.
-#![cfg_attr(test, expect(clippy::disallowed_methods, reason = "tests look at the real system beside the host they test"))]
+#![cfg_attr(
+    test,
+    expect(
+        clippy::disallowed_methods,
+        reason = "tests look at the real system beside the host they test"
+    )
+)]
 
 pub mod accounts;
 pub mod agent;

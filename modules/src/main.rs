@@ -1,4 +1,5 @@
-//! The full agent without the controller's dependencies, for embedding in a release or for another architecture.
+//! The full agent without the controller's dependencies, for embedding in a release or for another
+//! architecture.
 
 fn main() -> std::process::ExitCode {
     modules::agent::program::full()

@@ -82,7 +82,10 @@ impl Foresight {
 ///
 /// # Errors
 /// Returns the first error in the arguments.
-pub fn read<A: Arguments>(module: &str, given: &Map) -> Result<A, protocol::arguments::ArgumentError> {
+pub fn read<A: Arguments>(
+    module: &str,
+    given: &Map,
+) -> Result<A, protocol::arguments::ArgumentError> {
     let args = A::parse(module, given)?;
     option_names::refuse_options(module, A::declared(), given)?;
     Ok(args)
@@ -93,7 +96,11 @@ pub fn read<A: Arguments>(module: &str, given: &Map) -> Result<A, protocol::argu
 ///
 /// # Errors
 /// Returns the first error in the arguments.
-pub fn read_one_of<A: Arguments>(module: &str, given: &Map, one_of: &[&str]) -> Result<A, protocol::arguments::ArgumentError> {
+pub fn read_one_of<A: Arguments>(
+    module: &str,
+    given: &Map,
+    one_of: &[&str],
+) -> Result<A, protocol::arguments::ArgumentError> {
     let args = read(module, given)?;
     protocol::arguments::refuse_none_of(module, given, A::declared(), one_of)?;
     Ok(args)
@@ -109,7 +116,8 @@ pub fn converge_with<A: Arguments>(
     converge_with_one_of(module, given, &[], host, converge)
 }
 
-/// Parses the arguments, requiring at least one of `one_of` unless that is empty, and calls the module's `converge` with them.
+/// Parses the arguments, requiring at least one of `one_of` unless that is empty, and calls the
+/// module's `converge` with them.
 pub fn converge_with_one_of<A: Arguments>(
     module: &str,
     given: &Map,

@@ -212,7 +212,11 @@ const ANSIBLE_NAMESPACES: &[&str] = &["ansible", "community"];
 pub fn find(name: &str) -> Option<&'static Module> {
     let short = name.rsplit('.').next().unwrap_or(name);
     let space = name.split_once('.').map(|(space, _)| space);
-    let kin = |m: &&Module| space.is_none_or(|space| ANSIBLE_NAMESPACES.contains(&space) || m.collection.split('.').next() == Some(space));
+    let kin = |m: &&Module| {
+        space.is_none_or(|space| {
+            ANSIBLE_NAMESPACES.contains(&space) || m.collection.split('.').next() == Some(space)
+        })
+    };
     let mut named = by_name().get(short)?.iter().copied();
     named.find(kin)
 }
@@ -222,29 +226,50 @@ pub fn only_reads(name: &str) -> bool {
     find(name).is_some_and(|module| module.foresight == Foresight::Reads)
 }
 
-/// Returns true if a task with this module, given by its short name, stops, disables or masks the unit in its argument `name`.
+/// Returns true if a task with this module, given by its short name, stops, disables or masks the
+/// unit in its argument `name`.
 pub fn stops_unit(module: &str, args: &Map) -> bool {
-    let is = |name: &str, wanted: bool| args.get(name).is_some_and(|value| bool::from_value(value).is_ok_and(|flag| flag == wanted));
-    let stops = args.get("state").and_then(Value::as_str) == Some("stopped") || is("enabled", false) || is("masked", true);
+    let is = |name: &str, wanted: bool| {
+        args.get(name).is_some_and(|value| bool::from_value(value).is_ok_and(|flag| flag == wanted))
+    };
+    let stops = args.get("state").and_then(Value::as_str) == Some("stopped")
+        || is("enabled", false)
+        || is("masked", true);
     stops && matches!(module, "service" | "systemd" | "systemd_service")
 }
 
 /// Modules that fill a directory with content that a plan may not know: a copied directory, a
 /// checkout, an archive's files, libraries.
-const DIRECTORY_FILLING_MODULES: [&str; 10] =
-    ["composer", "copy", "deploy_helper", "git", "make", "npm", "pip", "subversion", "synchronize", "unarchive"];
+const DIRECTORY_FILLING_MODULES: [&str; 10] = [
+    "composer",
+    "copy",
+    "deploy_helper",
+    "git",
+    "make",
+    "npm",
+    "pip",
+    "subversion",
+    "synchronize",
+    "unarchive",
+];
 
-/// Returns the path that a task writes to, from `path`, `dest`, `virtualenv`, `working_dir` or `chdir`; `None` if it has none or it is
-/// unknown. It ends with a slash if the module may create more below it.
+/// Returns the path that a task writes to, from `path`, `dest`, `virtualenv`, `working_dir` or
+/// `chdir`; `None` if it has none or it is unknown. It ends with a slash if the module may create
+/// more below it.
 pub fn place_named(module: &str, args: &Map) -> Option<String> {
     place_of(find(module), args)
 }
 
-/// Returns the path that a task writes to, like `place_named`, for a module that was looked up before. The core agent must not call
-/// [`find`], which would link all modules into it.
+/// Returns the path that a task writes to, like `place_named`, for a module that was looked up
+/// before. The core agent must not call [`find`], which would link all modules into it.
 pub(crate) fn place_of(module: Option<&Module>, args: &Map) -> Option<String> {
     let names = ["path", "dest", "virtualenv", "working_dir", "chdir"];
-    let path = names.iter().find_map(|name| args.get(*name)).filter(|path| path.first_unknown().is_none())?.reveal().to_string();
+    let path = names
+        .iter()
+        .find_map(|name| args.get(*name))
+        .filter(|path| path.first_unknown().is_none())?
+        .reveal()
+        .to_string();
     let fills = module.is_some_and(|module| DIRECTORY_FILLING_MODULES.contains(&module.name));
     Some(if fills && !path.ends_with('/') { path + "/" } else { path })
 }
@@ -257,7 +282,9 @@ fn by_name() -> &'static Names {
     NAMES.get_or_init(|| {
         let mut names = Names::default();
         for module in MODULES {
-            std::iter::once(&module.name).chain(module.aliases).for_each(|name| names.entry(name).or_default().push(module));
+            std::iter::once(&module.name)
+                .chain(module.aliases)
+                .for_each(|name| names.entry(name).or_default().push(module));
         }
         names
     })

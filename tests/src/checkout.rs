@@ -25,7 +25,12 @@ impl Checkout {
             cp "$3" "$2/repository/target/$(uname -m)-unknown-linux-gnu/release/loom"
             chmod 755 "$2"
             if [ "$(id -u)" = 0 ]; then chown -R nobody: "$2"; fi"#;
-        let status = Command::new("sh").args(["-c", script, "copy"]).arg(repository()).arg(folder.path()).arg(built("loom")).status();
+        let status = Command::new("sh")
+            .args(["-c", script, "copy"])
+            .arg(repository())
+            .arg(folder.path())
+            .arg(built("loom"))
+            .status();
         assert!(status.is_ok_and(|s| s.success()), "cannot copy the repository");
         Checkout { folder }
     }

@@ -12,7 +12,9 @@ pub const GROUPS: usize = 500;
 /// # Errors
 /// If the directory is not writable.
 pub fn write(folder: &Path, hosts: usize) -> std::io::Result<()> {
-    let mut text = String::from("all:\n  vars: {fleet: large, ntp: [a.example.org, b.example.org]}\n  children:\n");
+    let mut text = String::from(
+        "all:\n  vars: {fleet: large, ntp: [a.example.org, b.example.org]}\n  children:\n",
+    );
     let listed = |text: &mut String, group: usize| {
         // Writing to a `String` cannot fail.
         let _ = writeln!(text, "        group{group:03}:\n          hosts:");
@@ -31,7 +33,10 @@ pub fn write(folder: &Path, hosts: usize) -> std::io::Result<()> {
         }
     };
     for region in 0..10 {
-        let _ = writeln!(text, "    region{region}:\n      vars: {{region: r{region}}}\n      children:");
+        let _ = writeln!(
+            text,
+            "    region{region}:\n      vars: {{region: r{region}}}\n      children:"
+        );
         (region..GROUPS).step_by(10).for_each(|group| listed(&mut text, group));
     }
     std::fs::write(folder.join("hosts.yaml"), text)?;

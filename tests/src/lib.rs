@@ -39,8 +39,11 @@ pub fn soon<T>(mut ask: impl FnMut() -> Option<T>) -> Option<T> {
 /// If `ENGINE_PART` is not a valid shard.
 pub fn part() -> (usize, usize) {
     let Ok(asked) = std::env::var("ENGINE_PART") else { return (1, 1) };
-    let numbers = asked.split_once('/').and_then(|(part, of)| Some((part.parse().ok()?, of.parse().ok()?)));
-    numbers.filter(|(part, of)| (1..=*of).contains(part)).unwrap_or_else(|| panic!("ENGINE_PART is a part such as 2/4, not `{asked}`"))
+    let numbers =
+        asked.split_once('/').and_then(|(part, of)| Some((part.parse().ok()?, of.parse().ok()?)));
+    numbers
+        .filter(|(part, of)| (1..=*of).contains(part))
+        .unwrap_or_else(|| panic!("ENGINE_PART is a part such as 2/4, not `{asked}`"))
 }
 
 /// An error that prevents one of this crate's tools from reaching a verdict.

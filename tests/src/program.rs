@@ -18,12 +18,19 @@ pub fn built(name: &str) -> PathBuf {
     if let Some(folder) = std::env::var_os("ENGINE_BIN_DIR") {
         return Path::new(&folder).join(name);
     }
-    let target = std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| repository().join("target"), PathBuf::from);
+    let target = std::env::var_os("CARGO_TARGET_DIR")
+        .map_or_else(|| repository().join("target"), PathBuf::from);
     let triples = std::fs::read_dir(&target).into_iter().flatten().flatten().map(|e| e.path());
-    let programs = triples.flat_map(|t| ["quick", "release", "dist", "debug"].map(|profile| t.join(profile).join(name)));
+    let programs = triples.flat_map(|t| {
+        ["quick", "release", "dist", "debug"].map(|profile| t.join(profile).join(name))
+    });
     let dated = programs.filter_map(|p| Some((std::fs::metadata(&p).ok()?.modified().ok()?, p)));
     let newest = dated.max().map(|(_, path)| path);
-    newest.unwrap_or_else(|| panic!("`{name}` is not built: run tests/run, or cargo build --profile quick --workspace first"))
+    newest.unwrap_or_else(|| {
+        panic!(
+            "`{name}` is not built: run tests/run, or cargo build --profile quick --workspace first"
+        )
+    })
 }
 
 /// Returns the full and core agent binaries next to `engine`. Empty if `engine` embeds them.
@@ -56,7 +63,12 @@ pub struct Run {
 
 impl Program {
     /// Creates a command with `folder` as its working directory and `home` as its home directory.
-    pub fn new<S: AsRef<OsStr>>(program: impl AsRef<OsStr>, args: impl IntoIterator<Item = S>, home: &Path, folder: &Path) -> Program {
+    pub fn new<S: AsRef<OsStr>>(
+        program: impl AsRef<OsStr>,
+        args: impl IntoIterator<Item = S>,
+        home: &Path,
+        folder: &Path,
+    ) -> Program {
         let mut line = vec![program.as_ref().to_owned()];
         line.extend(args.into_iter().map(|a| a.as_ref().to_owned()));
         let program = Program { line, environment: Vec::new(), folder: folder.to_owned() };
@@ -65,7 +77,11 @@ impl Program {
     }
 
     /// Creates a command that runs `engine` with these arguments.
-    pub fn engine<S: AsRef<OsStr>>(args: impl IntoIterator<Item = S>, home: &Path, folder: &Path) -> Program {
+    pub fn engine<S: AsRef<OsStr>>(
+        args: impl IntoIterator<Item = S>,
+        home: &Path,
+        folder: &Path,
+    ) -> Program {
         Program::new(built("engine"), args, home, folder)
     }
 
@@ -91,9 +107,14 @@ impl Program {
         let mut command = Command::new(&self.line[0]);
         command.args(&self.line[1..]).env_clear().current_dir(&self.folder).stdin(Stdio::null());
         command.envs(self.environment.iter().map(|(name, value)| (name, value)));
-        let output = command.output().unwrap_or_else(|e| panic!("{}: {e}", self.line[0].to_string_lossy()));
+        let output =
+            command.output().unwrap_or_else(|e| panic!("{}: {e}", self.line[0].to_string_lossy()));
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-        Run { code: output.status.code().unwrap_or(-1), out: text(&output.stdout), err: text(&output.stderr) }
+        Run {
+            code: output.status.code().unwrap_or(-1),
+            out: text(&output.stdout),
+            err: text(&output.stderr),
+        }
     }
 }
 
@@ -104,7 +125,11 @@ impl Run {
     /// If the code differs. The message includes all output.
     #[track_caller]
     pub fn expect(self, code: i32) -> Run {
-        assert_eq!(self.code, code, "\n--- standard output\n{}\n--- standard error\n{}", self.out, self.err);
+        assert_eq!(
+            self.code, code,
+            "\n--- standard output\n{}\n--- standard error\n{}",
+            self.out, self.err
+        );
         self
     }
 
@@ -121,7 +146,8 @@ impl Run {
             }
             // Resources under a role or a reason are indented further, and file content further
             // still.
-            let is_resource = matches!(indent, 2 | 4) && ["+ ", "~ ", "- ", "! ", "? ", "x "].iter().any(|sign| words.starts_with(sign));
+            let is_resource = matches!(indent, 2 | 4)
+                && ["+ ", "~ ", "- ", "! ", "? ", "x "].iter().any(|sign| words.starts_with(sign));
             if !is_resource || !inside {
                 continue;
             }

@@ -27,12 +27,20 @@ pub fn installed(name: &str, packages: &[&str]) -> Result<PathBuf, Failure> {
         return Ok(environment);
     }
     // Prefer the newest Python, because current versions of ansible-core need 3.12.
-    let runs = |python: &&str| Command::new(python).args(["-c", "import venv"]).output().is_ok_and(|said| said.status.success());
+    let runs = |python: &&str| {
+        Command::new(python)
+            .args(["-c", "import venv"])
+            .output()
+            .is_ok_and(|said| said.status.success())
+    };
     let python = ["python3.14", "python3.13", "python3.12", "python3"].into_iter().find(runs);
     let python = python.ok_or("there is no Python with its module `venv` on this machine")?;
     eprintln!("installing {}, once", packages.join(" and "));
     let made = Command::new(python).args(["-m", "venv", "--clear"]).arg(&environment).status()?;
-    let installed = Command::new(environment.join("bin/pip")).args(["install", "-q"]).args(packages).status()?;
+    let installed = Command::new(environment.join("bin/pip"))
+        .args(["install", "-q"])
+        .args(packages)
+        .status()?;
     if !made.success() || !installed.success() {
         return Err(format!("{} cannot be installed from PyPI", packages.join(" and ")).into());
     }

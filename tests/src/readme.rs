@@ -12,7 +12,9 @@ const PAGES: [&str; 2] = ["README.md", "engine/docs/playbooks.md"];
 /// # Panics
 /// If a page is missing.
 pub fn commands() -> Vec<String> {
-    let read = |page| std::fs::read_to_string(repository().join(page)).unwrap_or_else(|e| panic!("{page}: {e}"));
+    let read = |page| {
+        std::fs::read_to_string(repository().join(page)).unwrap_or_else(|e| panic!("{page}: {e}"))
+    };
     let text = PAGES.map(read).join("\n");
     let mut inside = false;
     let mut found = Vec::new();
@@ -32,7 +34,8 @@ pub fn commands() -> Vec<String> {
 /// # Panics
 /// If there is no such block.
 pub fn block(start: &str) -> Vec<String> {
-    let text = std::fs::read_to_string(repository().join("README.md")).unwrap_or_else(|e| panic!("README.md: {e}"));
+    let text = std::fs::read_to_string(repository().join("README.md"))
+        .unwrap_or_else(|e| panic!("README.md: {e}"));
     let mut lines = text.lines().skip_while(|line| !line.starts_with(start)).peekable();
     assert!(lines.peek().is_some(), "no block of the README begins with `{start}`");
     lines.take_while(|line| *line != "```").map(str::to_owned).collect()
@@ -42,7 +45,9 @@ pub fn block(start: &str) -> Vec<String> {
 /// `None` for other programs.
 pub fn engine_arguments(command: &str) -> Option<Vec<&str>> {
     let command = command.strip_prefix("cargo build --release && ").unwrap_or(command);
-    let mut rest = command.strip_prefix("cargo run --release --bin engine -- ").or_else(|| command.strip_prefix("engine "))?;
+    let mut rest = command
+        .strip_prefix("cargo run --release --bin engine -- ")
+        .or_else(|| command.strip_prefix("engine "))?;
     let mut words = Vec::new();
     while !rest.is_empty() {
         let (word, after) = match rest.strip_prefix('\'') {

@@ -10,8 +10,10 @@ const PACKAGES: &str = "/opt/packages";
 
 /// Lists the role playbooks whose names start with one of `wanted`, or all of them if it is empty.
 pub fn playbooks(wanted: &[String]) -> Result<Vec<PathBuf>, Failure> {
-    let entries = std::fs::read_dir(repository().join("tests/roles"))?.flatten().map(|entry| entry.path());
-    let mut found: Vec<PathBuf> = entries.filter(|path| path.extension().is_some_and(|ending| ending == "yaml")).collect();
+    let entries =
+        std::fs::read_dir(repository().join("tests/roles"))?.flatten().map(|entry| entry.path());
+    let mut found: Vec<PathBuf> =
+        entries.filter(|path| path.extension().is_some_and(|ending| ending == "yaml")).collect();
     found.retain(|path| {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         wanted.is_empty() || wanted.iter().any(|start| name.starts_with(start.as_str()))
@@ -22,9 +24,13 @@ pub fn playbooks(wanted: &[String]) -> Result<Vec<PathBuf>, Failure> {
 
 /// Copies the roles' packages to a host and makes them its only apt source.
 pub fn stock(hosts: &Hosts, host: usize) -> Result<(), Failure> {
-    let packages =
-        std::env::var_os("ENGINE_PACKAGES").ok_or("ENGINE_PACKAGES names no folder of packages: `tests/roles/take` makes one")?;
-    let copied = Command::new("cp").arg("-rT").arg(packages).arg(hosts.root(host).join(PACKAGES.trim_start_matches('/'))).status()?;
+    let packages = std::env::var_os("ENGINE_PACKAGES")
+        .ok_or("ENGINE_PACKAGES names no folder of packages: `tests/roles/take` makes one")?;
+    let copied = Command::new("cp")
+        .arg("-rT")
+        .arg(packages)
+        .arg(hosts.root(host).join(PACKAGES.trim_start_matches('/')))
+        .status()?;
     if !copied.success() {
         return Err("the packages cannot be copied to the hosts".into());
     }

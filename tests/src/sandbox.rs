@@ -25,9 +25,14 @@ impl Sandbox {
         let id = Command::new("id").arg("-u").output().unwrap_or_else(|e| panic!("id: {e}"));
         let root = id.stdout == b"0\n";
         let mut unshare = Command::new("unshare");
-        unshare.args(if root { ["--net"].as_slice() } else { ["--net", "--map-root-user"].as_slice() });
+        unshare.args(if root {
+            ["--net"].as_slice()
+        } else {
+            ["--net", "--map-root-user"].as_slice()
+        });
         unshare.args(["sh", "-c", "ip link set lo up && echo ready && exec sleep infinity"]);
-        let mut holder = unshare.stdout(Stdio::piped()).spawn().unwrap_or_else(|e| panic!("unshare: {e}"));
+        let mut holder =
+            unshare.stdout(Stdio::piped()).spawn().unwrap_or_else(|e| panic!("unshare: {e}"));
         let mut said = String::new();
         let heard = holder.stdout.take().map(|out| BufReader::new(out).read_line(&mut said));
         assert!(
@@ -47,10 +52,28 @@ impl Sandbox {
     pub fn unprivileged(&self, program: Program) -> Program {
         let pid = self.holder.id().to_string();
         if !self.root {
-            return program.under(["nsenter", "--target", &pid, "--net", "--user", "--preserve-credentials"]);
+            return program.under([
+                "nsenter",
+                "--target",
+                &pid,
+                "--net",
+                "--user",
+                "--preserve-credentials",
+            ]);
         }
         let nobody = NOBODY.to_string();
-        program.under(["nsenter", "--target", &pid, "--net", "setpriv", "--reuid", &nobody, "--regid", &nobody, "--clear-groups"])
+        program.under([
+            "nsenter",
+            "--target",
+            &pid,
+            "--net",
+            "setpriv",
+            "--reuid",
+            &nobody,
+            "--regid",
+            &nobody,
+            "--clear-groups",
+        ])
     }
 
     /// Runs a shell command in this network and returns its stdout.
@@ -58,22 +81,37 @@ impl Sandbox {
     /// # Panics
     /// If the command fails.
     pub fn sh(&self, line: &str) -> String {
-        let run = self.unprivileged(Program::new("sh", ["-c", line], &PathBuf::from("/"), &PathBuf::from("/"))).run();
+        let run = self
+            .unprivileged(Program::new(
+                "sh",
+                ["-c", line],
+                &PathBuf::from("/"),
+                &PathBuf::from("/"),
+            ))
+            .run();
         run.expect(0).out
     }
 
     fn processes(&self) -> Vec<String> {
         let network = |pid: &str| std::fs::read_link(format!("/proc/{pid}/ns/net")).ok();
         let own = network(&self.holder.id().to_string());
-        let all = std::fs::read_dir("/proc").into_iter().flatten().flatten().filter_map(|e| e.file_name().into_string().ok());
-        all.filter(|pid| pid.bytes().all(|b| b.is_ascii_digit()) && own.is_some() && network(pid) == own).collect()
+        let all = std::fs::read_dir("/proc")
+            .into_iter()
+            .flatten()
+            .flatten()
+            .filter_map(|e| e.file_name().into_string().ok());
+        all.filter(|pid| {
+            pid.bytes().all(|b| b.is_ascii_digit()) && own.is_some() && network(pid) == own
+        })
+        .collect()
     }
 }
 
 impl Drop for Sandbox {
     fn drop(&mut self) {
         // Kill anything that a failed test left running.
-        let _ = Command::new("kill").arg("-KILL").args(self.processes()).stderr(Stdio::null()).status();
+        let _ =
+            Command::new("kill").arg("-KILL").args(self.processes()).stderr(Stdio::null()).status();
         let _ = self.holder.kill();
         let _ = self.holder.wait();
     }

@@ -27,7 +27,8 @@ impl System {
     /// If there is no sample inventory.
     pub fn sample(&self) -> String {
         let path = repository().join(format!("inventory/{}.yaml", self.name));
-        let text = std::fs::read_to_string(&path).unwrap_or_else(|e| panic!("{}: {e}", path.display()));
+        let text =
+            std::fs::read_to_string(&path).unwrap_or_else(|e| panic!("{}: {e}", path.display()));
         text.split_once("  hosts:\n").map_or(text.clone(), |(head, _)| head.to_owned())
     }
 
@@ -39,10 +40,18 @@ impl System {
     pub fn write_inventory(&self, head: &str, count: usize, of: impl Fn(usize) -> String) {
         let mut text = head.to_owned();
         let _ = writeln!(text, "    ansible_ssh_private_key_file: {}", self.hosts.key().display());
-        let _ = writeln!(text, "    ansible_ssh_common_args: -o UserKnownHostsFile={}\n  hosts:", self.hosts.known_hosts().display());
+        let _ = writeln!(
+            text,
+            "    ansible_ssh_common_args: -o UserKnownHostsFile={}\n  hosts:",
+            self.hosts.known_hosts().display()
+        );
         for index in 0..count {
             let (name, address) = (self.host(index), self.hosts.address(index));
-            let _ = writeln!(text, "    {name}:\n      ansible_host: {address}\n      private_ip: {address}\n{}", of(index));
+            let _ = writeln!(
+                text,
+                "    {name}:\n      ansible_host: {address}\n      private_ip: {address}\n{}",
+                of(index)
+            );
         }
         let path = self.checkout.path(format!("inventory/{}.yaml", self.name));
         std::fs::write(&path, text).unwrap_or_else(|e| panic!("{}: {e}", path.display()));
@@ -56,7 +65,10 @@ impl System {
     /// Runs `engine` with the inventory and, unless `playbook` is empty, one of the system's
     /// playbooks.
     pub fn engine(&self, command: &[&str], playbook: &str, more: &[&str]) -> Run {
-        let (inventory, path) = (format!("inventory/{}.yaml", self.name), format!("playbooks/{}/{playbook}", self.name));
+        let (inventory, path) = (
+            format!("inventory/{}.yaml", self.name),
+            format!("playbooks/{}/{playbook}", self.name),
+        );
         let playbooks: &[&str] = if playbook.is_empty() { &[] } else { &[&path] };
         let args = [command, &["-i", &inventory], playbooks, more].concat();
         Program::engine(args, &self.checkout.home(), &self.checkout.root()).run()

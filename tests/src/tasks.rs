@@ -29,8 +29,13 @@ impl Bench {
 
     /// Runs tasks.
     pub fn engine(&self, words: &[&str], tasks: &str) -> Run {
-        let tasks: String = tasks.trim_matches('\n').lines().map(|line| format!("    {line}\n")).collect();
-        std::fs::write(self.path().join("site.yaml"), format!("- hosts: all\n  gather_facts: false\n  tasks:\n{tasks}")).unwrap();
+        let tasks: String =
+            tasks.trim_matches('\n').lines().map(|line| format!("    {line}\n")).collect();
+        std::fs::write(
+            self.path().join("site.yaml"),
+            format!("- hosts: all\n  gather_facts: false\n  tasks:\n{tasks}"),
+        )
+        .unwrap();
         let args = words.iter().copied().chain(["-i", "hosts.yaml", "site.yaml"]);
         Program::engine(args, self.path(), self.path()).run()
     }

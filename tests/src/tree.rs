@@ -8,14 +8,17 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 /// The directories that are compared, which hold configuration, programs and data.
-const FOLDERS: [&str; 8] = ["etc", "usr/local", "home", "root", "opt", "srv", "var/lib", "var/spool"];
+const FOLDERS: [&str; 8] =
+    ["etc", "usr/local", "home", "root", "opt", "srv", "var/lib", "var/spool"];
 
 /// Directories that a host updates by itself: random seeds, clocks, timer stamps and sudo's lecture
 /// status.
-const SELF_UPDATING_PATHS: [&str; 4] = ["var/lib/systemd", "var/lib/private", "var/lib/sudo", "var/lib/dhcp"];
+const SELF_UPDATING_PATHS: [&str; 4] =
+    ["var/lib/systemd", "var/lib/private", "var/lib/sudo", "var/lib/dhcp"];
 
 /// Prefixes of transient units that are created for each login or container.
-const TRANSIENT_UNITS: [&str; 6] = ["session-", "user@", "user-runtime-dir@", "run-user-", "run-docker", "var-lib-docker"];
+const TRANSIENT_UNITS: [&str; 6] =
+    ["session-", "user@", "user-runtime-dir@", "run-user-", "run-docker", "var-lib-docker"];
 
 /// A snapshot of a host's files and units. Two snapshots are equal if nothing changed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,7 +29,10 @@ impl State {
     pub fn of(hosts: &Hosts, index: usize, without: &[&str]) -> State {
         let mut entries = files(hosts.root(index), without);
         for row in hosts.sh(index, UNITS).lines() {
-            if let Some((unit, state)) = row.split_once(' ').filter(|(unit, _)| !TRANSIENT_UNITS.iter().any(|l| unit.starts_with(l))) {
+            if let Some((unit, state)) = row
+                .split_once(' ')
+                .filter(|(unit, _)| !TRANSIENT_UNITS.iter().any(|l| unit.starts_with(l)))
+            {
                 entries.insert(format!("unit {unit}"), state.to_owned());
             }
         }
@@ -38,8 +44,14 @@ impl State {
     pub fn lasting(self) -> State {
         let untimed = |(name, row): (String, String)| {
             let words = row.split(' ').enumerate();
-            let is_time = |(at, word): &(usize, &str)| (name.starts_with('/') && *at == 2) || word.starts_with("ExecMainStart");
-            let row = words.filter(|word| !is_time(word)).map(|(_, word)| word).collect::<Vec<_>>().join(" ");
+            let is_time = |(at, word): &(usize, &str)| {
+                (name.starts_with('/') && *at == 2) || word.starts_with("ExecMainStart")
+            };
+            let row = words
+                .filter(|word| !is_time(word))
+                .map(|(_, word)| word)
+                .collect::<Vec<_>>()
+                .join(" ");
             (name, row)
         };
         State(self.0.into_iter().map(untimed).collect())
@@ -49,7 +61,9 @@ impl State {
     pub fn changes(&self, after: &State) -> Vec<String> {
         let gone = self.0.keys().filter(|k| !after.0.contains_key(*k)).map(|k| format!("- {k}"));
         let now = after.0.iter().filter(|(k, now)| self.0.get(*k) != Some(now));
-        let now = now.map(|(k, now)| format!("{} {k}: {now}", if self.0.contains_key(k) { '~' } else { '+' }));
+        let now = now.map(|(k, now)| {
+            format!("{} {k}: {now}", if self.0.contains_key(k) { '~' } else { '+' })
+        });
         gone.chain(now).collect()
     }
 
@@ -89,11 +103,20 @@ fn walk(root: &Path, path: &Path, without: &[&str], entries: &mut BTreeMap<Strin
     let content = if meta.is_symlink() {
         std::fs::read_link(&full).map(|to| to.to_string_lossy().into_owned()).unwrap_or_default()
     } else if meta.is_file() {
-        std::fs::read(&full).map(|text| Sha256::digest(text).iter().take(8).map(|b| format!("{b:02x}")).collect()).unwrap_or_default()
+        std::fs::read(&full)
+            .map(|text| Sha256::digest(text).iter().take(8).map(|b| format!("{b:02x}")).collect())
+            .unwrap_or_default()
     } else {
         String::new()
     };
-    let row = format!("{:o} {}:{} {}.{:09} {content}", meta.mode(), meta.uid(), meta.gid(), meta.mtime(), meta.mtime_nsec());
+    let row = format!(
+        "{:o} {}:{} {}.{:09} {content}",
+        meta.mode(),
+        meta.uid(),
+        meta.gid(),
+        meta.mtime(),
+        meta.mtime_nsec()
+    );
     entries.insert(format!("/{}", path.display()), row);
     if meta.is_dir() {
         let names = std::fs::read_dir(&full).into_iter().flatten().flatten();
@@ -119,7 +142,8 @@ mod tests {
         let before = state();
         std::fs::create_dir(etc.join("own")).unwrap();
         std::fs::write(root.path().join("var/lib/systemd/random-seed"), "x").unwrap();
-        let ignored: Vec<String> = before.difference(&state()).into_iter().filter(|l| !l.starts_with("~ /etc:")).collect();
+        let ignored: Vec<String> =
+            before.difference(&state()).into_iter().filter(|l| !l.starts_with("~ /etc:")).collect();
         assert_eq!(ignored, Vec::<String>::new());
         std::fs::write(etc.join("a"), "2").unwrap();
         std::fs::remove_file(etc.join("b")).unwrap();

@@ -11,14 +11,17 @@ fn quoted_after<'a>(text: &'a str, before: &str) -> Vec<&'a str> {
 
 #[test]
 fn the_script_parses() {
-    let status = Command::new("bash").arg("-n").arg(repository().join("tests/bench")).status().unwrap();
+    let status =
+        Command::new("bash").arg("-n").arg(repository().join("tests/bench")).status().unwrap();
     assert!(status.success());
 }
 
 #[test]
 fn engine_reads_the_playbook() {
     let (home, folder) = (tempfile::tempdir().unwrap(), repository().join("tests/benchmark"));
-    let run = Program::engine(["graph", "-i", "node-0,node-1,", "site.yaml"], home.path(), &folder).run().expect(0);
+    let run = Program::engine(["graph", "-i", "node-0,node-1,", "site.yaml"], home.path(), &folder)
+        .run()
+        .expect(0);
     assert!(run.out.contains("Configuration") && run.out.contains("It runs"), "{}", run.out);
 }
 
@@ -30,7 +33,10 @@ fn pyinfra_is_given_tasks_of_the_playbook() {
     let names = quoted_after(&deploy, "(name=\"");
     assert!(names.len() >= 12, "{names:?}");
     for name in names {
-        assert!(playbook.contains(&format!("- name: {name}\n")), "the playbook has no task `{name}`");
+        assert!(
+            playbook.contains(&format!("- name: {name}\n")),
+            "the playbook has no task `{name}`"
+        );
     }
     for file in quoted_after(&deploy, "src=\"") {
         assert!(folder.join(file).is_file(), "{file}");

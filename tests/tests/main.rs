@@ -87,7 +87,10 @@ mod tools;
 #[test]
 fn every_file_has_its_line() {
     let subjects = subjects(&std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests"));
-    let missing: Vec<&String> = subjects.iter().filter(|name| !include_str!("main.rs").contains(&format!("\nmod {name};\n"))).collect();
+    let missing: Vec<&String> = subjects
+        .iter()
+        .filter(|name| !include_str!("main.rs").contains(&format!("\nmod {name};\n")))
+        .collect();
     assert_eq!(missing, Vec::<&String>::new());
 }
 
@@ -95,14 +98,23 @@ fn every_file_has_its_line() {
 /// module, and files that are declared by the file named after their directory are skipped.
 fn subjects(folder: &std::path::Path) -> Vec<String> {
     let is_rust = |path: &std::path::Path| path.extension().is_some_and(|end| end == "rs");
-    let name = |path: &std::path::Path| path.file_stem().and_then(std::ffi::OsStr::to_str).map(str::to_owned);
-    let paths = std::fs::read_dir(folder).expect("a folder of cases").flatten().map(|entry| entry.path());
+    let name = |path: &std::path::Path| {
+        path.file_stem().and_then(std::ffi::OsStr::to_str).map(str::to_owned)
+    };
+    let paths =
+        std::fs::read_dir(folder).expect("a folder of cases").flatten().map(|entry| entry.path());
     let found = paths.flat_map(|path| match path.is_dir() && !path.join("mod.rs").exists() {
         true => {
             let beside = std::fs::read_to_string(path.with_extension("rs")).unwrap_or_default();
-            subjects(&path).into_iter().filter(|name| !beside.contains(&format!("\nmod {name};\n"))).collect::<Vec<_>>()
+            subjects(&path)
+                .into_iter()
+                .filter(|name| !beside.contains(&format!("\nmod {name};\n")))
+                .collect::<Vec<_>>()
         }
-        false => name(&path).into_iter().filter(|name| (path.is_dir() || is_rust(&path)) && name != "main").collect(),
+        false => name(&path)
+            .into_iter()
+            .filter(|name| (path.is_dir() || is_rust(&path)) && name != "main")
+            .collect(),
     });
     found.collect()
 }

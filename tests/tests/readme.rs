@@ -12,21 +12,32 @@ use tests::{Hosts, Program, soon};
 
 /// Fetches `/status` from the nodes on these query ports.
 fn statuses(sandbox: &Sandbox, ports: &[u16]) -> Vec<Value> {
-    let ask = |port: &u16| sandbox.sh(&format!("curl -sS --max-time 5 http://127.0.0.1:{port}/status"));
+    let ask =
+        |port: &u16| sandbox.sh(&format!("curl -sS --max-time 5 http://127.0.0.1:{port}/status"));
     ports.iter().map(|port| serde_json::from_str(&ask(port)).unwrap()).collect()
 }
 
 #[test]
 fn every_command_is_run_by_a_case() {
     for command in commands() {
-        let elsewhere = ["tests/run", "tests/bench", "cd vagrant && vagrant up", "vagrant/try loom"];
+        let elsewhere =
+            ["tests/run", "tests/bench", "cd vagrant && vagrant up", "vagrant/try loom"];
         let known = engine_arguments(&command).is_some_and(|args| {
-            args.iter().any(|a| a.starts_with("inventory/") || ["plan.json", "vagrant/"].contains(a)) || args[0] == "modules"
+            args.iter()
+                .any(|a| a.starts_with("inventory/") || ["plan.json", "vagrant/"].contains(a))
+                || args[0] == "modules"
         });
         // The workspace has several binaries, so `cargo run` needs `--bin`.
-        assert!(!command.contains("cargo run") || command.contains(" --bin "), "`{command}` does not say which program");
+        assert!(
+            !command.contains("cargo run") || command.contains(" --bin "),
+            "`{command}` does not say which program"
+        );
         assert!(known || elsewhere.contains(&command.as_str()), "no case runs `{command}`");
-        if let Some(path) = command.split(' ').next().filter(|c| ["tests/", "vagrant/"].iter().any(|folder| c.starts_with(folder))) {
+        if let Some(path) = command
+            .split(' ')
+            .next()
+            .filter(|c| ["tests/", "vagrant/"].iter().any(|folder| c.starts_with(folder)))
+        {
             assert!(repository().join(path).is_file(), "there is no {path}");
         }
     }
@@ -41,7 +52,9 @@ fn the_plan_of_the_first_screen_is_what_two_hosts_answer() {
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(path, text).unwrap();
     };
-    ["hosts.yaml", "site.yaml"].iter().for_each(|name| write(name, &block(&format!("# {name}")).join("\n")));
+    ["hosts.yaml", "site.yaml"]
+        .iter()
+        .for_each(|name| write(name, &block(&format!("# {name}")).join("\n")));
     for index in 0..2 {
         let way = serde_json::json!({
             "ansible_host": hosts.address(index),
@@ -52,10 +65,16 @@ fn the_plan_of_the_first_screen_is_what_two_hosts_answer() {
         write(&format!("host_vars/web-{}.example.org.json", index + 1), &way.to_string());
     }
     let shown = block("$ engine plan").split_off(1);
-    let run = Program::engine(["plan", "-i", "hosts.yaml"], desk.path(), desk.path()).run().expect(0);
+    let run =
+        Program::engine(["plan", "-i", "hosts.yaml"], desk.path(), desk.path()).run().expect(0);
     // Ignore Debian's package versions, which change over time.
     let lasting = |line: &str| line.split(" nginx 1.").next().map(str::to_owned);
-    assert_eq!(run.out.lines().map(lasting).collect::<Vec<_>>(), shown.iter().map(|line| lasting(line)).collect::<Vec<_>>(), "{}", run.out);
+    assert_eq!(
+        run.out.lines().map(lasting).collect::<Vec<_>>(),
+        shown.iter().map(|line| lasting(line)).collect::<Vec<_>>(),
+        "{}",
+        run.out
+    );
 }
 
 /// Returns the variable names in the first column of a playbook README's tables.
@@ -63,18 +82,32 @@ fn documented(readme: &str) -> BTreeSet<String> {
     let cells = readme.lines().filter_map(|line| line.strip_prefix("| `")?.split(" |").next());
     let names = cells.flat_map(|cell| cell.split('`').step_by(2));
     names
-        .filter(|name| name.contains('_') && name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_'))
+        .filter(|name| {
+            name.contains('_')
+                && name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_')
+        })
         .map(str::to_owned)
         .collect()
 }
 
 #[test]
 fn playbooks_tell_of_all_their_variables() {
-    for playbook in std::fs::read_dir(repository().join("playbooks")).unwrap().flatten().map(|entry| entry.path()) {
+    for playbook in std::fs::read_dir(repository().join("playbooks"))
+        .unwrap()
+        .flatten()
+        .map(|entry| entry.path())
+    {
         let Ok(roles) = std::fs::read_dir(playbook.join("roles")) else { continue };
-        let defaults = roles.flatten().filter_map(|role| std::fs::read(role.path().join("defaults/main.yaml")).ok());
-        let variables: BTreeSet<String> =
-            defaults.flat_map(|text| serde_yaml::from_slice::<BTreeMap<String, serde_yaml::Value>>(&text).unwrap().into_keys()).collect();
+        let defaults = roles
+            .flatten()
+            .filter_map(|role| std::fs::read(role.path().join("defaults/main.yaml")).ok());
+        let variables: BTreeSet<String> = defaults
+            .flat_map(|text| {
+                serde_yaml::from_slice::<BTreeMap<String, serde_yaml::Value>>(&text)
+                    .unwrap()
+                    .into_keys()
+            })
+            .collect();
         let readme = std::fs::read_to_string(playbook.join("README.md")).unwrap();
         assert!(variables.len() > 10, "{}: {variables:?}", playbook.display());
         assert_eq!(documented(&readme), variables, "{}", playbook.display());
@@ -84,7 +117,9 @@ fn playbooks_tell_of_all_their_variables() {
 #[test]
 fn the_local_cluster_comes_up_stays_and_goes() {
     let (sandbox, checkout) = (Sandbox::new(), Checkout::new());
-    let engine = |args: &[&str]| sandbox.unprivileged(Program::engine(args, &checkout.home(), &checkout.root()));
+    let engine = |args: &[&str]| {
+        sandbox.unprivileged(Program::engine(args, &checkout.home(), &checkout.root()))
+    };
     let all = commands();
     let local: Vec<Vec<&str>> = all
         .iter()
@@ -96,13 +131,18 @@ fn the_local_cluster_comes_up_stays_and_goes() {
     assert_eq!(first, &["apply", "--yes", "-i", "inventory/local.yaml"]);
     engine(&["plan", "--detailed-exitcode", "-i", "inventory/local.yaml"]).run().expect(2);
     engine(first).run().expect(0);
-    let all_reached = |nodes: &Vec<Value>| nodes.iter().all(|node| node["peers"].as_array().unwrap().len() == 3);
+    let all_reached =
+        |nodes: &Vec<Value>| nodes.iter().all(|node| node["peers"].as_array().unwrap().len() == 3);
     // The playbook waits only until every pair is connected; dialing in both directions takes a
     // moment longer.
-    let nodes =
-        soon(|| Some(statuses(&sandbox, &[9999, 10009, 10019, 10029])).filter(all_reached)).expect("a node did not reach all others");
+    let nodes = soon(|| Some(statuses(&sandbox, &[9999, 10009, 10019, 10029])).filter(all_reached))
+        .expect("a node did not reach all others");
     for node in &nodes {
-        assert_eq!((&node["validators"], &node["contract_validators"]), (&4.into(), &4.into()), "{node}");
+        assert_eq!(
+            (&node["validators"], &node["contract_validators"]),
+            (&4.into(), &4.into()),
+            "{node}"
+        );
         assert_eq!(node["genesis"], nodes[0]["genesis"]);
     }
     engine(first).run().expect(0);
@@ -111,10 +151,22 @@ fn the_local_cluster_comes_up_stays_and_goes() {
     for args in others {
         engine(args).run().expect(0);
     }
-    assert!(last.contains(&"loom_state=absent"), "the last local command of the README removes the cluster, not {last:?}");
+    assert!(
+        last.contains(&"loom_state=absent"),
+        "the last local command of the README removes the cluster, not {last:?}"
+    );
     engine(last).run().expect(0);
     let left = sandbox.sh("ss -Hltn | wc -l");
     assert_eq!(left.trim(), "0", "something still listens");
     assert!(!checkout.home().join(".local/share/loom").exists());
-    engine(&["plan", "--detailed-exitcode", "-i", "inventory/local.yaml", "-e", "loom_state=absent"]).run().expect(0);
+    engine(&[
+        "plan",
+        "--detailed-exitcode",
+        "-i",
+        "inventory/local.yaml",
+        "-e",
+        "loom_state=absent",
+    ])
+    .run()
+    .expect(0);
 }

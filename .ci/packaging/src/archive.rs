@@ -17,19 +17,44 @@ pub(crate) fn tree(below: &str, items: &[Item], date: u32) -> Result<Vec<u8>> {
     let mut folders = BTreeSet::new();
     for item in items {
         let path = Path::new(below).join(&item.path);
-        let mut above: Vec<&Path> = path.ancestors().skip(1).filter(|above| !matches!(above.to_str(), Some("" | "."))).collect();
+        let mut above: Vec<&Path> = path
+            .ancestors()
+            .skip(1)
+            .filter(|above| !matches!(above.to_str(), Some("" | ".")))
+            .collect();
         above.reverse();
         for folder in above {
             if folders.insert(folder.to_owned()) {
-                add(&mut archive, &format!("{}/", folder.display()), EntryType::Directory, 0o755, &[], date)?;
+                add(
+                    &mut archive,
+                    &format!("{}/", folder.display()),
+                    EntryType::Directory,
+                    0o755,
+                    &[],
+                    date,
+                )?;
             }
         }
-        add(&mut archive, &path.to_string_lossy(), EntryType::Regular, item.mode, &item.bytes, date)?;
+        add(
+            &mut archive,
+            &path.to_string_lossy(),
+            EntryType::Regular,
+            item.mode,
+            &item.bytes,
+            date,
+        )?;
     }
     Ok(archive.into_inner()?)
 }
 
-fn add(archive: &mut Builder<Vec<u8>>, path: &str, kind: EntryType, mode: u32, bytes: &[u8], date: u32) -> Result<()> {
+fn add(
+    archive: &mut Builder<Vec<u8>>,
+    path: &str,
+    kind: EntryType,
+    mode: u32,
+    bytes: &[u8],
+    date: u32,
+) -> Result<()> {
     let mut header = Header::new_gnu();
     header.set_entry_type(kind);
     header.set_mode(mode);
@@ -54,6 +79,9 @@ mod tests {
             assert_eq!(entry.header().mtime().unwrap(), 7);
             String::from_utf8(entry.path_bytes().into_owned()).unwrap()
         });
-        assert_eq!(names.collect::<Vec<_>>(), ["usr/", "usr/bin/", "usr/bin/a", "usr/bin/b", "usr/share/", "usr/share/c"]);
+        assert_eq!(
+            names.collect::<Vec<_>>(),
+            ["usr/", "usr/bin/", "usr/bin/a", "usr/bin/b", "usr/share/", "usr/share/c"]
+        );
     }
 }

@@ -37,7 +37,11 @@ impl Contents {
             item("share/doc/engine/copyright", 0o644, include_bytes!("../../../LICENSE").to_vec()),
         ];
         for (shell, path) in COMPLETIONS {
-            items.push(item(path, 0o644, capture_stdout(speaker, &["completions".as_ref(), shell.as_ref()])?));
+            items.push(item(
+                path,
+                0o644,
+                capture_stdout(speaker, &["completions".as_ref(), shell.as_ref()])?,
+            ));
         }
         let pages = tempfile::tempdir()?;
         capture_stdout(speaker, &["man".as_ref(), pages.path().as_os_str()])?;
@@ -52,15 +56,26 @@ impl Contents {
 
     /// Returns the `engine` binary.
     pub(crate) fn program(&self) -> Result<&Item> {
-        self.items.iter().find(|item| item.path == "bin/engine").ok_or_else(|| "there is no program".into())
+        self.items
+            .iter()
+            .find(|item| item.path == "bin/engine")
+            .ok_or_else(|| "there is no program".into())
     }
 }
 
 fn capture_stdout(program: &Path, args: &[&OsStr]) -> Result<Vec<u8>> {
-    let output = Command::new(program).args(args).output().map_err(|e| format!("{}: {e}", program.display()))?;
+    let output = Command::new(program)
+        .args(args)
+        .output()
+        .map_err(|e| format!("{}: {e}", program.display()))?;
     if !output.status.success() {
         let command = args.first().map(|arg| arg.to_string_lossy()).unwrap_or_default();
-        return Err(format!("`{} {command}` failed: {}", program.display(), String::from_utf8_lossy(&output.stderr)).into());
+        return Err(format!(
+            "`{} {command}` failed: {}",
+            program.display(),
+            String::from_utf8_lossy(&output.stderr)
+        )
+        .into());
     }
     Ok(output.stdout)
 }

@@ -14,13 +14,28 @@ pub(crate) fn make(machine: &str, contents: &Contents) -> Result<Vec<u8>> {
     let control = gzip(&archive::tree("", &control, contents.date)?)?;
     // Debian's zsh uses a different completions directory.
     let place = |item: &Item| item.path.replace("zsh/site-functions", "zsh/vendor-completions");
-    let items: Vec<Item> =
-        contents.items.iter().map(|item| Item { path: place(item), mode: item.mode, bytes: item.bytes.clone() }).collect();
+    let items: Vec<Item> = contents
+        .items
+        .iter()
+        .map(|item| Item { path: place(item), mode: item.mode, bytes: item.bytes.clone() })
+        .collect();
     let data = gzip(&archive::tree("usr", &items, contents.date)?)?;
     let mut package = b"!<arch>\n".to_vec();
-    for (name, bytes) in [("debian-binary", &b"2.0\n"[..]), ("control.tar.gz", &control), ("data.tar.gz", &data)] {
+    for (name, bytes) in
+        [("debian-binary", &b"2.0\n"[..]), ("control.tar.gz", &control), ("data.tar.gz", &data)]
+    {
         // Name, time, owner, group, mode and size, each padded to its width: ar(5).
-        package.extend(format!("{name:<16}{:<12}{:<6}{:<6}{:<8}{:<10}`\n", contents.date, 0, 0, 100_644, bytes.len()).bytes());
+        package.extend(
+            format!(
+                "{name:<16}{:<12}{:<6}{:<6}{:<8}{:<10}`\n",
+                contents.date,
+                0,
+                0,
+                100_644,
+                bytes.len()
+            )
+            .bytes(),
+        );
         package.extend(bytes);
         if bytes.len() % 2 == 1 {
             package.push(b'\n');

@@ -12,9 +12,12 @@ const PLATFORMS: [(&str, [(&str, &str); 2]); 2] = [
 
 /// Writes a formula that covers every archive present in `folder`.
 pub(crate) fn write(folder: &Path, address: &str) -> Result<()> {
-    let mut text = format!("class Engine < Formula\n  desc \"{SUMMARY}\"\n  homepage \"{address}\"\n  version \"{VERSION}\"\n");
+    let mut text = format!(
+        "class Engine < Formula\n  desc \"{SUMMARY}\"\n  homepage \"{address}\"\n  version \"{VERSION}\"\n"
+    );
     // Homebrew takes a single licence or an `any_of` list.
-    let licences: Vec<String> = LICENCE.split(" OR ").map(|licence| format!("\"{licence}\"")).collect();
+    let licences: Vec<String> =
+        LICENCE.split(" OR ").map(|licence| format!("\"{licence}\"")).collect();
     writeln!(text, "  license any_of: [{}]", licences.join(", "))?;
     for (system, processors) in PLATFORMS {
         let mut choices = String::new();
@@ -23,7 +26,10 @@ pub(crate) fn write(folder: &Path, address: &str) -> Result<()> {
             if let Ok(archive) = std::fs::read(folder.join(&name)) {
                 let url = format!("{address}/releases/download/v{VERSION}/{name}");
                 let sum = digest(&archive);
-                write!(choices, "\n    on_{processor} do\n      url \"{url}\"\n      sha256 \"{sum}\"\n    end")?;
+                write!(
+                    choices,
+                    "\n    on_{processor} do\n      url \"{url}\"\n      sha256 \"{sum}\"\n    end"
+                )?;
             }
         }
         if !choices.is_empty() {
@@ -43,7 +49,11 @@ mod tests {
     #[test]
     fn only_archives_that_are_there() {
         let folder = tempfile::tempdir().unwrap();
-        std::fs::write(folder.path().join(format!("engine-{}-aarch64-apple-darwin.tar.gz", crate::VERSION)), "x").unwrap();
+        std::fs::write(
+            folder.path().join(format!("engine-{}-aarch64-apple-darwin.tar.gz", crate::VERSION)),
+            "x",
+        )
+        .unwrap();
         super::write(folder.path(), "https://example.org/engine").unwrap();
         let text = std::fs::read_to_string(folder.path().join("engine.rb")).unwrap();
         assert!(text.contains("on_macos do\n    on_arm do\n      url \"https://example.org/engine/releases/download/v"), "{text}");

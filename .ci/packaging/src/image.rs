@@ -9,7 +9,8 @@ use serde_json::{Value, json};
 /// binary, for other images to copy.
 pub(crate) fn make(machine: &str, base: Option<Vec<u8>>, contents: &Contents) -> Result<Vec<u8>> {
     let program = contents.program()?;
-    let program = Item { path: "usr/bin/engine".into(), mode: program.mode, bytes: program.bytes.clone() };
+    let program =
+        Item { path: "usr/bin/engine".into(), mode: program.mode, bytes: program.bytes.clone() };
     let mut blobs = Vec::new();
     let mut keep = |kind: &str, bytes: Vec<u8>| -> Value {
         let about = json!({"mediaType": format!("application/vnd.oci.image.{kind}"), "digest": format!("sha256:{}", digest(&bytes)), "size": bytes.len()});
@@ -40,11 +41,15 @@ pub(crate) fn make(machine: &str, base: Option<Vec<u8>>, contents: &Contents) ->
         "layers": layers,
     });
     let mut manifest = keep("manifest.v1+json", serde_json::to_vec(&manifest)?);
-    manifest["annotations"] =
-        json!({"org.opencontainers.image.ref.name": VERSION, "io.containerd.image.name": format!("engine:{VERSION}")});
+    manifest["annotations"] = json!({"org.opencontainers.image.ref.name": VERSION, "io.containerd.image.name": format!("engine:{VERSION}")});
     let index = json!({"schemaVersion": 2, "mediaType": "application/vnd.oci.image.index.v1+json", "manifests": [manifest]});
-    let file =
-        |path: &str, value: &Value| Ok::<_, serde_json::Error>(Item { path: path.into(), mode: 0o644, bytes: serde_json::to_vec(value)? });
+    let file = |path: &str, value: &Value| {
+        Ok::<_, serde_json::Error>(Item {
+            path: path.into(),
+            mode: 0o644,
+            bytes: serde_json::to_vec(value)?,
+        })
+    };
     blobs.sort_by(|one, other| one.path.cmp(&other.path));
     blobs.push(file("index.json", &index)?);
     blobs.push(file("oci-layout", &json!({"imageLayoutVersion": "1.0.0"}))?);

@@ -33,7 +33,8 @@ struct Options {
     /// Rust target triple of the binary
     #[arg(long)]
     target: String,
-    /// Binary of the same version that runs on this machine, used to generate man pages and completions [default: the `--program` binary]
+    /// Binary of the same version that runs on this machine, used to generate man pages and
+    /// completions [default: the `--program` binary]
     #[arg(long)]
     speaker: Option<PathBuf>,
     /// Unix timestamp for all files in the packages
@@ -54,14 +55,27 @@ fn main() -> Result<()> {
     let options = Options::parse();
     let target = Target::of(&options.target)?;
     std::fs::create_dir_all(&options.into)?;
-    let contents = Contents::gather(&options.program, options.speaker.as_deref().unwrap_or(&options.program), options.date)?;
+    let contents = Contents::gather(
+        &options.program,
+        options.speaker.as_deref().unwrap_or(&options.program),
+        options.date,
+    )?;
     let name = format!("engine-{VERSION}-{}", options.target);
     let mut made = vec![(format!("{name}.tar.gz"), archive::make(&name, &contents)?)];
     if let Some(linux) = &target.linux {
-        made.push((format!("engine_{VERSION}_{}.deb", linux.debian), deb::make(linux.debian, &contents)?));
-        made.push((format!("engine-{VERSION}-1.{}.rpm", linux.redhat), redhat::make(linux.redhat, &contents)?));
+        made.push((
+            format!("engine_{VERSION}_{}.deb", linux.debian),
+            deb::make(linux.debian, &contents)?,
+        ));
+        made.push((
+            format!("engine-{VERSION}-1.{}.rpm", linux.redhat),
+            redhat::make(linux.redhat, &contents)?,
+        ));
         let base = options.base.as_deref().map(std::fs::read).transpose()?;
-        made.push((format!("engine-{VERSION}-{}.oci.tar", linux.container), image::make(linux.container, base, &contents)?));
+        made.push((
+            format!("engine-{VERSION}-{}.oci.tar", linux.container),
+            image::make(linux.container, base, &contents)?,
+        ));
     }
     made.push((wheel::name(target.wheel), wheel::make(target.wheel, &contents)?));
     made.push((format!("{name}.cdx.json"), bill::make(&options.target, options.date)?));
@@ -84,7 +98,10 @@ fn sum(folder: &Path) -> Result<()> {
         }
     }
     lines.sort_by(|one, other| one.1.cmp(&other.1));
-    Ok(std::fs::write(folder.join(SUMS), lines.into_iter().map(|(line, _)| line).collect::<String>())?)
+    Ok(std::fs::write(
+        folder.join(SUMS),
+        lines.into_iter().map(|(line, _)| line).collect::<String>(),
+    )?)
 }
 
 /// SHA-256 in hex.

@@ -7,14 +7,21 @@ use rpm::{BuildConfig, CompressionWithLevel, Dependency, FileOptions, PackageBui
 pub(crate) fn make(machine: &str, contents: &Contents) -> Result<Vec<u8>> {
     let mut package = PackageBuilder::new("engine", VERSION, LICENCE, machine, SUMMARY);
     // Every version of rpm supports gzip.
-    package.using_config(BuildConfig::v4().compression(CompressionWithLevel::Gzip(9)).source_date(contents.date));
+    package.using_config(
+        BuildConfig::v4().compression(CompressionWithLevel::Gzip(9)).source_date(contents.date),
+    );
     package.build_host("localhost");
-    package.description("Shows exactly what would change on Linux hosts, then changes that and nothing else.");
+    package.description(
+        "Shows exactly what would change on Linux hosts, then changes that and nothing else.",
+    );
     // Depend on the path, because Red Hat and SUSE give the package different names.
     package.requires(Dependency::any("/usr/bin/ssh"));
     for item in &contents.items {
         let mode = u16::try_from(item.mode)?;
-        package.with_file_contents(item.bytes.clone(), FileOptions::new(format!("/usr/{}", item.path)).permissions(mode))?;
+        package.with_file_contents(
+            item.bytes.clone(),
+            FileOptions::new(format!("/usr/{}", item.path)).permissions(mode),
+        )?;
     }
     let mut bytes = Vec::new();
     package.build()?.write(&mut bytes)?;

@@ -16,12 +16,16 @@ pub(crate) fn name(platform: &str) -> String {
 }
 
 pub(crate) fn make(platform: &str, contents: &Contents) -> Result<Vec<u8>> {
-    let tags: String = platform.split('.').map(|platform| format!("Tag: py3-none-{platform}\n")).collect();
+    let tags: String =
+        platform.split('.').map(|platform| format!("Tag: py3-none-{platform}\n")).collect();
     let metadata = format!(
         "Metadata-Version: 2.4\nName: engine\nVersion: {VERSION}\nSummary: {SUMMARY}\nLicense-Expression: {LICENCE}\nRequires-Python: >=3.7\n"
     );
-    let about =
-        |file: &str, text: String| Item { path: format!("engine-{VERSION}.dist-info/{file}"), mode: 0o644, bytes: text.into_bytes() };
+    let about = |file: &str, text: String| Item {
+        path: format!("engine-{VERSION}.dist-info/{file}"),
+        mode: 0o644,
+        bytes: text.into_bytes(),
+    };
     let mut items = Vec::new();
     for item in &contents.items {
         // Executables go in the environment's scripts directory, and everything else under its
@@ -33,11 +37,21 @@ pub(crate) fn make(platform: &str, contents: &Contents) -> Result<Vec<u8>> {
         items.push(Item { path, mode: item.mode, bytes: item.bytes.clone() });
     }
     items.push(about("METADATA", metadata));
-    items.push(about("WHEEL", format!("Wheel-Version: 1.0\nGenerator: engine\nRoot-Is-Purelib: false\n{tags}")));
+    items.push(about(
+        "WHEEL",
+        format!("Wheel-Version: 1.0\nGenerator: engine\nRoot-Is-Purelib: false\n{tags}"),
+    ));
     let record = format!("engine-{VERSION}.dist-info/RECORD");
     let mut lines: String = items
         .iter()
-        .map(|item| format!("{},sha256={},{}\n", item.path, BASE64_URL_SAFE_NO_PAD.encode(Sha256::digest(&item.bytes)), item.bytes.len()))
+        .map(|item| {
+            format!(
+                "{},sha256={},{}\n",
+                item.path,
+                BASE64_URL_SAFE_NO_PAD.encode(Sha256::digest(&item.bytes)),
+                item.bytes.len()
+            )
+        })
         .collect();
     lines.push_str(&format!("{record},,\n"));
     items.push(Item { path: record, mode: 0o644, bytes: lines.into_bytes() });
@@ -46,7 +60,9 @@ pub(crate) fn make(platform: &str, contents: &Contents) -> Result<Vec<u8>> {
     for item in &items {
         // ZIP timestamps start in 1980 and have no time zone, so every file gets that earliest
         // date.
-        let options = SimpleFileOptions::default().compression_method(CompressionMethod::Deflated).last_modified_time(DateTime::default());
+        let options = SimpleFileOptions::default()
+            .compression_method(CompressionMethod::Deflated)
+            .last_modified_time(DateTime::default());
         wheel.start_file(&*item.path, options.unix_permissions(item.mode))?;
         wheel.write_all(&item.bytes)?;
     }

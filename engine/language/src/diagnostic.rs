@@ -73,7 +73,15 @@ pub struct Diagnostic {
 impl Diagnostic {
     /// Creates an error without a source location.
     pub fn new(kind: Kind, summary: impl Into<String>) -> Diagnostic {
-        Diagnostic { kind, summary: summary.into(), said: None, place: None, label: None, notes: Vec::new(), hints: Vec::new() }
+        Diagnostic {
+            kind,
+            summary: summary.into(),
+            said: None,
+            place: None,
+            label: None,
+            notes: Vec::new(),
+            hints: Vec::new(),
+        }
     }
     /// Creates an error about an invalid file or option.
     pub fn input(summary: impl Into<String>) -> Diagnostic {

@@ -13,9 +13,14 @@ pub mod write;
 
 pub use read::{listed, near, unreadable};
 
-/// Returns this program's cache directory on the controller: `engine` in `$XDG_CACHE_HOME`, or else in `~/.cache`.
+/// Returns this program's cache directory on the controller: `engine` in `$XDG_CACHE_HOME`, or else
+/// in `~/.cache`.
 pub fn user_cache_dir() -> Option<std::path::PathBuf> {
-    let variable = |name: &str| std::env::var_os(name).filter(|value| !value.is_empty()).map(std::path::PathBuf::from);
-    let base = variable("XDG_CACHE_HOME").filter(|path| path.is_absolute()).or_else(|| variable("HOME").map(|home| home.join(".cache")));
+    let variable = |name: &str| {
+        std::env::var_os(name).filter(|value| !value.is_empty()).map(std::path::PathBuf::from)
+    };
+    let base = variable("XDG_CACHE_HOME")
+        .filter(|path| path.is_absolute())
+        .or_else(|| variable("HOME").map(|home| home.join(".cache")));
     base.map(|base| base.join("engine"))
 }

@@ -93,11 +93,17 @@ impl Plugin {
     ///
     /// # Errors
     /// The plugin raises an exception, or Python cannot be run.
-    pub fn call(&self, args: &[Value], named: &[(String, Value)], answers: &mut Answers<'_>) -> Result<Value> {
+    pub fn call(
+        &self,
+        args: &[Value],
+        named: &[(String, Value)],
+        answers: &mut Answers<'_>,
+    ) -> Result<Value> {
         let request = messages::call(self, args, named);
         // An action can be slow, so it gets its own process and does not block other plugins.
         let ask = if self.kind == Kind::Action { process::ask_apart } else { process::ask };
-        ask(&request, &self.path, answers).map_err(|trouble| Box::new(trouble.of(self.kind, &self.name, &self.path)))
+        ask(&request, &self.path, answers)
+            .map_err(|trouble| Box::new(trouble.of(self.kind, &self.name, &self.path)))
     }
 }
 
@@ -114,7 +120,9 @@ fn names(kind: Kind, path: &Path) -> Arc<Result<Vec<String>, Diagnostic>> {
     }
     let nothing = &mut |_| Ok(None);
     let told = match process::ask(&messages::names(kind, path), path, nothing) {
-        Ok(names) => Ok(names.as_list().unwrap_or_default().iter().map(ToString::to_string).collect()),
+        Ok(names) => {
+            Ok(names.as_list().unwrap_or_default().iter().map(ToString::to_string).collect())
+        }
         Err(trouble) => Err(trouble.of_file(kind, path)),
     };
     let told = Arc::new(told);
@@ -131,7 +139,10 @@ pub fn find(kind: Kind, name: &str, native: bool) -> Result<Option<Plugin>> {
     let Some((files, short)) = files::of(kind, name, native) else { return Ok(None) };
     let found = |path: &PathBuf| Some(Plugin { kind, name: short.to_owned(), path: path.clone() });
     if matches!(kind, Kind::Lookup | Kind::Action) {
-        return Ok(files.iter().find(|path| path.file_stem().is_some_and(|stem| stem == short)).and_then(found));
+        return Ok(files
+            .iter()
+            .find(|path| path.file_stem().is_some_and(|stem| stem == short))
+            .and_then(found));
     }
     let mut broken = None;
     for path in files.iter().filter(|path| !native || files::mentions(path, short)) {
@@ -174,15 +185,21 @@ impl Trouble {
     fn of_file(self, kind: Kind, path: &Path) -> Diagnostic {
         let what = format!("the {}s of `{}`", kind.word(), path.display());
         match self {
-            Trouble::Raised(words, _) => Diagnostic::new(ErrorKind::Template, format!("cannot load {what}: {words}")),
+            Trouble::Raised(words, _) => {
+                Diagnostic::new(ErrorKind::Template, format!("cannot load {what}: {words}"))
+            }
             Trouble::NoPython(words) => without_python(&what, &words, path),
         }
     }
 }
 
-/// Returns the error for a plugin (`what`) that cannot run because Python is missing or exited; `words` is the cause.
+/// Returns the error for a plugin (`what`) that cannot run because Python is missing or exited;
+/// `words` is the cause.
 fn without_python(what: &str, words: &str, path: &Path) -> Diagnostic {
-    let error = Diagnostic::new(ErrorKind::System, format!("{what} is written in Python, which does not run here"));
+    let error = Diagnostic::new(
+        ErrorKind::System,
+        format!("{what} is written in Python, which does not run here"),
+    );
     let error = error.note(words.to_owned()).note(format!("it is in {}", path.display()));
     error.hint("install python3 on this machine, or write it as a template; hosts need none")
 }

@@ -31,7 +31,8 @@ pub fn brief(value: &Value, most: usize) -> String {
     line(&text).into_owned()
 }
 
-/// Escapes control characters, invisible characters and CI runner commands as `\u{…}`, keeping line breaks.
+/// Escapes control characters, invisible characters and CI runner commands as `\u{…}`, keeping line
+/// breaks.
 pub fn lines(text: &str) -> Cow<'_, str> {
     if is_plain(text, true) {
         return Cow::Borrowed(text);
@@ -47,7 +48,9 @@ pub fn line(text: &str) -> Cow<'_, str> {
         return Cow::Borrowed(text);
     }
     match lines(text) {
-        shown if shown.contains('\n') => Cow::Owned(shown.replace('\n', &NEWLINE_MARKER.to_string())),
+        shown if shown.contains('\n') => {
+            Cow::Owned(shown.replace('\n', &NEWLINE_MARKER.to_string()))
+        }
         shown => shown,
     }
 }
@@ -61,7 +64,8 @@ pub fn value(value: &Value) -> Cow<'_, str> {
     }
 }
 
-/// Rewrites control characters, invisible characters and CI runner commands in JSON text as JSON's `\uXXXX` escapes.
+/// Rewrites control characters, invisible characters and CI runner commands in JSON text as JSON's
+/// `\uXXXX` escapes.
 pub fn json(text: &str) -> Cow<'_, str> {
     if is_plain(text, true) {
         return Cow::Borrowed(text);
@@ -86,16 +90,28 @@ pub fn original(shown: &str) -> String {
     while let Some(at) = rest.find([NEWLINE_MARKER, '\\']) {
         let (before, from) = rest.split_at(at);
         out.push_str(before);
-        let number = |from: &str| Some((from.strip_prefix(ESCAPE_PREFIX)?.split_once('}')?.0.to_owned(), from.find('}')? + 1));
-        let sign = number(from).and_then(|(hex, length)| Some((char::from_u32(u32::from_str_radix(&hex, 16).ok()?)?, length)));
-        let (c, length) = sign.unwrap_or(if from.starts_with(NEWLINE_MARKER) { ('\n', NEWLINE_MARKER.len_utf8()) } else { ('\\', 1) });
+        let number = |from: &str| {
+            Some((
+                from.strip_prefix(ESCAPE_PREFIX)?.split_once('}')?.0.to_owned(),
+                from.find('}')? + 1,
+            ))
+        };
+        let sign = number(from).and_then(|(hex, length)| {
+            Some((char::from_u32(u32::from_str_radix(&hex, 16).ok()?)?, length))
+        });
+        let (c, length) = sign.unwrap_or(if from.starts_with(NEWLINE_MARKER) {
+            ('\n', NEWLINE_MARKER.len_utf8())
+        } else {
+            ('\\', 1)
+        });
         out.push(c);
         rest = &from[length..];
     }
     out + rest
 }
 
-/// Returns true if a quick check shows that the text needs no escaping; `breaks` allows line breaks.
+/// Returns true if a quick check shows that the text needs no escaping; `breaks` allows line
+/// breaks.
 fn is_plain(text: &str, breaks: bool) -> bool {
     let plain = |b: u8| matches!(b, b' '..=b'~' | b'\t') || breaks && b == b'\n';
     // Every escape and CI runner command contains one of these pairs.
@@ -128,7 +144,10 @@ fn write_line(out: &mut String, line: &str) {
     for (at, c) in line.char_indices() {
         let rest = &line[at..];
         let looks_like_one = c == NEWLINE_MARKER || c == '\\' && rest.starts_with(ESCAPE_PREFIX);
-        let sign = looks_like_one || is_hidden(before, c) || at == start && is_github_command(rest) || starts_with_ci_command(rest);
+        let sign = looks_like_one
+            || is_hidden(before, c)
+            || at == start && is_github_command(rest)
+            || starts_with_ci_command(rest);
         if sign {
             write_sign(out, c)
         } else {
@@ -141,7 +160,9 @@ fn write_line(out: &mut String, line: &str) {
 /// Returns true if a GitHub runner would interpret the line as a command: `::name key=value::text`.
 /// <https://docs.github.com/en/actions/reference/workflows-and-actions/workflow-commands>
 fn is_github_command(line: &str) -> bool {
-    line.strip_prefix("::").is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_alphabetic()) && rest.contains("::"))
+    line.strip_prefix("::").is_some_and(|rest| {
+        rest.starts_with(|c: char| c.is_ascii_alphabetic()) && rest.contains("::")
+    })
 }
 
 /// Returns true if the text starts with a `##…[` command of a GitHub, Azure or TeamCity runner.
@@ -156,14 +177,23 @@ pub fn is_hidden(before: Option<char>, c: char) -> bool {
     match c {
         ' '..='~' | '\n' | '\t' | '\u{3000}' => false,
         // After an emoji, these characters are part of the emoji sequence.
-        '\u{200d}' | '\u{fe0f}' => {
-            !before.is_some_and(|b| matches!(b, '\u{2139}'..='\u{2bff}' | '\u{1f000}'..='\u{1faff}') || c == '\u{200d}' && b == '\u{fe0f}')
-        }
-        '\u{ad}' | '\u{34f}' | '\u{61c}' | '\u{115f}' | '\u{1160}' | '\u{17b4}' | '\u{17b5}' | '\u{2800}' | '\u{3164}' | '\u{feff}' => true,
-        '\u{180b}'..='\u{180f}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{fe00}'..='\u{fe0e}' => {
-            true
-        }
-        '\u{ffa0}' | '\u{fff0}'..='\u{fffb}' | '\u{fffe}' | '\u{ffff}' | '\u{1bca0}'..='\u{1bca3}' | '\u{1d173}'..='\u{1d17a}' => true,
+        '\u{200d}' | '\u{fe0f}' => !before.is_some_and(|b| {
+            matches!(b, '\u{2139}'..='\u{2bff}' | '\u{1f000}'..='\u{1faff}')
+                || c == '\u{200d}' && b == '\u{fe0f}'
+        }),
+        '\u{ad}' | '\u{34f}' | '\u{61c}' | '\u{115f}' | '\u{1160}' | '\u{17b4}' | '\u{17b5}'
+        | '\u{2800}' | '\u{3164}' | '\u{feff}' => true,
+        '\u{180b}'..='\u{180f}'
+        | '\u{200b}'..='\u{200f}'
+        | '\u{202a}'..='\u{202e}'
+        | '\u{2060}'..='\u{206f}'
+        | '\u{fe00}'..='\u{fe0e}' => true,
+        '\u{ffa0}'
+        | '\u{fff0}'..='\u{fffb}'
+        | '\u{fffe}'
+        | '\u{ffff}'
+        | '\u{1bca0}'..='\u{1bca3}'
+        | '\u{1d173}'..='\u{1d17a}' => true,
         '\u{e0000}'..='\u{e0fff}' => true,
         c => c.is_control() || c.is_whitespace(),
     }
@@ -178,9 +208,15 @@ mod tests {
         for (text, shown) in [
             ("plain: ü, 漢字, ⚙️ 👩‍🚀\n\tand more", "plain: ü, 漢字, ⚙️ 👩‍🚀\n\tand more"),
             ("a\rb\u{1b}[2J\0\u{7f}\u{9b}1A", "a\\u{d}b\\u{1b}[2J\\u{0}\\u{7f}\\u{9b}1A"),
-            ("\u{202e}txt\u{2066}\u{200b}a\u{200d}b\u{a0}\u{feff}", "\\u{202e}txt\\u{2066}\\u{200b}a\\u{200d}b\\u{a0}\\u{feff}"),
+            (
+                "\u{202e}txt\u{2066}\u{200b}a\u{200d}b\u{a0}\u{feff}",
+                "\\u{202e}txt\\u{2066}\\u{200b}a\\u{200d}b\\u{a0}\\u{feff}",
+            ),
             ("\\u{1b} ↵ C:\\users \\r", "\\u{5c}u{1b} \\u{21b5} C:\\users \\r"),
-            ("::1 localhost\n  ::add-mask::x\na::b::c", "::1 localhost\n  \\u{3a}:add-mask::x\na::b::c"),
+            (
+                "::1 localhost\n  ::add-mask::x\na::b::c",
+                "::1 localhost\n  \\u{3a}:add-mask::x\na::b::c",
+            ),
             ("x ##[group]y\n## head", "x \\u{23}#[group]y\n## head"),
         ] {
             assert_eq!(lines(text), shown);
@@ -192,9 +228,14 @@ mod tests {
 
     #[test]
     fn json_keeps_its_meaning() {
-        let text = serde_json::json!({"a": "\u{202e}\u{e0041}\u{7f}\u{9b}::x::y ##[error]z", "b": "ü\n"}).to_string();
+        let text =
+            serde_json::json!({"a": "\u{202e}\u{e0041}\u{7f}\u{9b}::x::y ##[error]z", "b": "ü\n"})
+                .to_string();
         let shown = json(&text);
         assert!(shown.chars().all(|c| !is_hidden(None, c)) && !shown.contains("##["), "{shown}");
-        assert_eq!(serde_json::from_str::<serde_json::Value>(&shown).unwrap(), serde_json::from_str::<serde_json::Value>(&text).unwrap());
+        assert_eq!(
+            serde_json::from_str::<serde_json::Value>(&shown).unwrap(),
+            serde_json::from_str::<serde_json::Value>(&text).unwrap()
+        );
     }
 }

@@ -12,7 +12,8 @@ use std::process::Command;
 const REMOVE_CWD_FROM_PATH: &str = "import sys; sys.path[:] = filter(None, sys.path); ";
 
 /// Runs a module as `-m` does. The module name is the first argument.
-const RUN_MODULE: &str = "import runpy; runpy.run_module(sys.argv.pop(1), run_name='__main__', alter_sys=True)";
+const RUN_MODULE: &str =
+    "import runpy; runpy.run_module(sys.argv.pop(1), run_name='__main__', alter_sys=True)";
 
 /// Builds the command `python OPTIONS -c CODE`, with the working directory removed from the module
 /// search path.

@@ -68,18 +68,21 @@ impl Templates {
         self.environments.vault()
     }
 
-    /// Returns the warnings that templates have caused since the last call. Each is returned once per run.
+    /// Returns the warnings that templates have caused since the last call. Each is returned once
+    /// per run.
     pub fn take_warnings(&self) -> Vec<crate::diagnostic::Diagnostic> {
         self.environments.take_warnings()
     }
 
-    /// Starts a rendering: clears the recorded undefined names and returns a new frame over this scope.
+    /// Starts a rendering: clears the recorded undefined names and returns a new frame over this
+    /// scope.
     fn frame(&self, scope: &Arc<dyn Scope>) -> Arc<Frame> {
         errors::forget_misses();
         Frame::new(scope.clone(), self.environments.clone())
     }
 
-    /// Marks registered secrets in the result, and reports it to the scope if it contains any secret.
+    /// Marks registered secrets in the result, and reports it to the scope if it contains any
+    /// secret.
     fn report_secrets(&self, value: Result<Value>, scope: &Arc<dyn Scope>) -> Result<Value> {
         let value = self.vault().mark_registered(value?);
         if value.has_secret() {
@@ -113,7 +116,11 @@ impl Templates {
     /// The same as [`Templates::value`]. Also fails if the result is not a boolean.
     pub fn condition(&self, node: &Node, scope: &Arc<dyn Scope>) -> Result<Condition> {
         let judge = || condition::condition(node, &self.frame(scope));
-        if node.as_str().is_some() { self.conditions.of(NodeKey(node.clone()), scope, judge) } else { judge() }
+        if node.as_str().is_some() {
+            self.conditions.of(NodeKey(node.clone()), scope, judge)
+        } else {
+            judge()
+        }
     }
 
     /// Checks the syntax of every template in a node, without rendering.
@@ -135,8 +142,13 @@ impl Templates {
     /// Uses static analysis to find why a condition cannot evaluate to a boolean. Returns `None` if
     /// it can, or if broken conditionals are allowed. `variable` returns a variable's type, if
     /// known.
-    pub fn no_truth_value(&self, condition: &str, variable: &dyn Fn(&str) -> Option<Kind>) -> Option<NoTruthValue> {
-        syntax::truth_values::missing(condition, variable).filter(|_| !scope::configured::allows_broken_conditions())
+    pub fn no_truth_value(
+        &self,
+        condition: &str,
+        variable: &dyn Fn(&str) -> Option<Kind>,
+    ) -> Option<NoTruthValue> {
+        syntax::truth_values::missing(condition, variable)
+            .filter(|_| !scope::configured::allows_broken_conditions())
     }
 
     /// Returns the variables that a template reads. If `condition` is true, the text is a bare
@@ -165,10 +177,18 @@ impl Templates {
     ///
     /// # Errors
     /// The same as [`Templates::text`].
-    pub fn file(&self, file: &Source, options: &[(&'static str, String)], scope: &Arc<dyn Scope>) -> Result<Value> {
+    pub fn file(
+        &self,
+        file: &Source,
+        options: &[(&'static str, String)],
+        scope: &Arc<dyn Scope>,
+    ) -> Result<Value> {
         let place = Place { source: file.clone(), line: 1, column: 1, length: 0 };
         let render = || files::render_file(file.text(), options, &place, &self.frame(scope));
-        self.report_secrets(self.files.of(FileKey(file.clone(), options.to_vec()), scope, render), scope)
+        self.report_secrets(
+            self.files.of(FileKey(file.clone(), options.to_vec()), scope, render),
+            scope,
+        )
     }
 
     /// Renders an argument partially, for a plan. [`protocol::value::GAP`] replaces unknown values
@@ -178,8 +198,14 @@ impl Templates {
         gaps::text_with_gaps(node, &self.frame(scope))
     }
 
-    /// Renders a template file partially, as `sketch` does, with placeholders for unknown values and secrets.
-    pub fn sketch_file(&self, file: &Source, options: &[(&'static str, String)], scope: &Arc<dyn Scope>) -> Option<String> {
+    /// Renders a template file partially, as `sketch` does, with placeholders for unknown values
+    /// and secrets.
+    pub fn sketch_file(
+        &self,
+        file: &Source,
+        options: &[(&'static str, String)],
+        scope: &Arc<dyn Scope>,
+    ) -> Option<String> {
         let place = Place { source: file.clone(), line: 1, column: 1, length: 0 };
         gaps::file_with_gaps(file.text(), options, &place, &self.frame(scope))
     }
@@ -193,11 +219,13 @@ impl Templates {
         let (frame, place) = (self.frame(scope), Place::nowhere("a plugin"));
         let mut missing = false;
         let answer = || {
-            let answer = user_plugins::answer(question, &frame).map_err(|e| Box::new(errors::diagnose(&e, &place, None, &frame)))?;
+            let answer = user_plugins::answer(question, &frame)
+                .map_err(|e| Box::new(errors::diagnose(&e, &place, None, &frame)))?;
             missing = answer.is_none();
             Ok(convert::to_jinja(answer.unwrap_or(Value::Null)))
         };
-        let value = self.report_secrets(evaluate::as_data(&place, &frame, || frame.run(answer)), scope)?;
+        let value =
+            self.report_secrets(evaluate::as_data(&place, &frame, || frame.run(answer)), scope)?;
         Ok(Some(value).filter(|_| !missing))
     }
 
@@ -205,7 +233,13 @@ impl Templates {
     ///
     /// # Errors
     /// Rendering `terms` fails, or the lookup does not find what it needs.
-    pub fn lookup(&self, name: &str, terms: &Node, module: &str, scope: &Arc<dyn Scope>) -> Result<Value> {
+    pub fn lookup(
+        &self,
+        name: &str,
+        terms: &Node,
+        module: &str,
+        scope: &Arc<dyn Scope>,
+    ) -> Result<Value> {
         self.report_secrets(lookups::with(name, terms, module, &self.frame(scope)), scope)
     }
 }
@@ -220,7 +254,9 @@ pub fn glob(pattern: &std::path::Path) -> Vec<PathBuf> {
 /// # Errors
 /// The encoding is unknown or cannot represent a character.
 pub fn encoded(text: &str, encoding: &str) -> Result<Vec<u8>> {
-    let wrong = |e: minijinja::Error| Box::new(crate::diagnostic::Diagnostic::input(e.detail().unwrap_or("unknown encoding")));
+    let wrong = |e: minijinja::Error| {
+        Box::new(crate::diagnostic::Diagnostic::input(e.detail().unwrap_or("unknown encoding")))
+    };
     filters::text::charset::encoded(text, encoding).map_err(wrong)
 }
 

@@ -83,7 +83,9 @@ pub fn seal_with(plain: &[u8], secret: &Secret, salt: Option<&[u8]>) -> Result<S
     if let Some(salt) = salt {
         return Ok(sealed(plain, secret, salt));
     }
-    let salt = cipher::salt().map_err(|e| Box::new(Diagnostic::new(Kind::System, "cannot read random numbers").note(e.to_string())))?;
+    let salt = cipher::salt().map_err(|e| {
+        Box::new(Diagnostic::new(Kind::System, "cannot read random numbers").note(e.to_string()))
+    })?;
     Ok(sealed(plain, secret, &salt))
 }
 
@@ -134,15 +136,24 @@ impl Vault {
         if self.secrets.is_empty() {
             return Err(Box::new(self.password_error(Vault::id_of(text).as_deref()).at(place)));
         }
-        let envelope: Envelope = text.parse().map_err(|why| Box::new(envelope::damaged(why).at(place)))?;
+        let envelope: Envelope =
+            text.parse().map_err(|why| Box::new(envelope::damaged(why).at(place)))?;
         let own = |s: &&Secret| envelope.id.as_deref() == Some(s.id.as_str());
-        let others = self.secrets.iter().filter(|s| !(own(s) || self.only_own && envelope.id.is_some()));
+        let others =
+            self.secrets.iter().filter(|s| !(own(s) || self.only_own && envelope.id.is_some()));
         for secret in self.secrets.iter().filter(own).chain(others) {
-            match cipher::decrypt(&envelope.text, &envelope.digest, &secret.password, &envelope.salt) {
+            match cipher::decrypt(
+                &envelope.text,
+                &envelope.digest,
+                &secret.password,
+                &envelope.salt,
+            ) {
                 Ok(plain) => return Ok((plain.into(), secret)),
                 Err(cipher::Refused::Password) => {}
                 Err(cipher::Refused::Padding) => {
-                    return Err(Box::new(envelope::damaged(envelope::Damage("its padding is wrong")).at(place)));
+                    return Err(Box::new(
+                        envelope::damaged(envelope::Damage("its padding is wrong")).at(place),
+                    ));
                 }
             }
         }
@@ -177,30 +188,47 @@ impl Vault {
         locked(&self.texts).insert(text);
     }
 
-    /// Remembers the strings of a secret value that a template has used. If only some members of a container are marked as secret, the
-    /// others are not remembered: a directory listed next to a password must stay visible in other tasks.
+    /// Remembers the strings of a secret value that a template has used. If only some members of a
+    /// container are marked as secret, the others are not remembered: a directory listed next to a
+    /// password must stay visible in other tasks.
     pub(crate) fn remember_used(&self, value: &Value) {
-        // Every task with a secret searches these, and results under `no_log` can add any number of them.
+        // Every task with a secret searches these, and results under `no_log` can add any number of
+        // them.
         const MAX_TEXTS: usize = 4096;
         const MAX_MEMBERS: usize = 64;
         const MIN_MEMBER_BYTES: usize = 8;
         let is_partly_secret = !matches!(value, Value::Secret(_)) && value.has_secret();
         let is_worth = |member: &&Value| {
-            (!is_partly_secret || member.has_secret()) && member.reveal().as_str().is_none_or(|text| text.len() >= MIN_MEMBER_BYTES)
+            (!is_partly_secret || member.has_secret())
+                && member.reveal().as_str().is_none_or(|text| text.len() >= MIN_MEMBER_BYTES)
         };
         match value.reveal() {
             _ if locked(&self.texts).len() >= MAX_TEXTS => {}
-            whole if !is_partly_secret && whole.has_secret() => self.remember_used(&whole.revealed()),
+            whole if !is_partly_secret && whole.has_secret() => {
+                self.remember_used(&whole.revealed())
+            }
             Value::Str(text) => _ = locked(&self.texts).insert(text.clone()),
-            Value::List(items) => items.iter().take(MAX_MEMBERS).filter(is_worth).for_each(|item| self.remember_used(item)),
-            Value::Map(map) => map.values().take(MAX_MEMBERS).filter(is_worth).for_each(|member| self.remember_used(member)),
+            Value::List(items) => items
+                .iter()
+                .take(MAX_MEMBERS)
+                .filter(is_worth)
+                .for_each(|item| self.remember_used(item)),
+            Value::Map(map) => map
+                .values()
+                .take(MAX_MEMBERS)
+                .filter(is_worth)
+                .for_each(|member| self.remember_used(member)),
             _ => {}
         }
     }
 
     /// Returns the recorded secrets that occur in `text`.
     pub fn within(&self, text: &str) -> Vec<Arc<str>> {
-        locked(&self.texts).iter().filter(|t| !t.is_empty() && text.contains(t.as_ref())).cloned().collect()
+        locked(&self.texts)
+            .iter()
+            .filter(|t| !t.is_empty() && text.contains(t.as_ref()))
+            .cloned()
+            .collect()
     }
 
     /// Reads a text file, decrypting it if necessary. A decrypted source is marked secret. The
@@ -220,12 +248,19 @@ impl Vault {
     /// The same as [`Vault::open`].
     pub fn plain(&self, source: Source) -> Result<Source> {
         if !is_encrypted(source.text().as_bytes()) {
-            let opened = if sops::may_be_sealed(source.text()) { sops::variables(&source)? } else { None };
+            let opened =
+                if sops::may_be_sealed(source.text()) { sops::variables(&source)? } else { None };
             return Ok(opened.unwrap_or(source));
         }
-        let plain = self.open(source.text(), &start(&source)).map_err(|e| self.of_file(e, source.path()))?;
-        let text = std::str::from_utf8(&plain)
-            .map_err(|_| Box::new(Diagnostic::input(format!("`{}` does not decrypt to UTF-8 text", source.path().display()))))?;
+        let plain = self
+            .open(source.text(), &start(&source))
+            .map_err(|e| self.of_file(e, source.path()))?;
+        let text = std::str::from_utf8(&plain).map_err(|_| {
+            Box::new(Diagnostic::input(format!(
+                "`{}` does not decrypt to UTF-8 text",
+                source.path().display()
+            )))
+        })?;
         Ok(Source::secret(source.path(), text))
     }
 
@@ -244,7 +279,10 @@ impl Vault {
     /// Adds Ansible's wording to a file's decryption error if no vault password was given.
     fn of_file(&self, error: Box<Diagnostic>, path: &Path) -> Box<Diagnostic> {
         match self.secrets.is_empty() {
-            true => Box::new(error.said(format!("A vault password or secret must be specified to decrypt {}", path.display()))),
+            true => Box::new(error.said(format!(
+                "A vault password or secret must be specified to decrypt {}",
+                path.display()
+            ))),
             false => error,
         }
     }
@@ -253,17 +291,24 @@ impl Vault {
     /// decrypts it.
     fn password_error(&self, id: Option<&str>) -> Diagnostic {
         let hint = match id {
-            Some(id) => format!("give its password: `--vault-id {id}@FILE`, or `--vault-id {id}@prompt`"),
-            None => "give the password: `--vault-password-file FILE`, or `--ask-vault-pass`".to_owned(),
+            Some(id) => {
+                format!("give its password: `--vault-id {id}@FILE`, or `--vault-id {id}@prompt`")
+            }
+            None => {
+                "give the password: `--vault-password-file FILE`, or `--ask-vault-pass`".to_owned()
+            }
         };
         if self.secrets.is_empty() {
-            let error = Diagnostic::input("this is encrypted, and no vault password was given").hint(hint);
+            let error =
+                Diagnostic::input("this is encrypted, and no vault password was given").hint(hint);
             return error.said("Attempting to decrypt but no vault secrets found.");
         }
         let error = Diagnostic::input("none of the vault passwords fits");
         let ids: Vec<String> = self.secrets.iter().map(|s| format!("`{}`", s.id)).collect();
         let error = match id.filter(|id| self.secrets.iter().all(|s| s.id != *id)) {
-            Some(id) => error.note(format!("it is encrypted for the vault id `{id}`, which none of the passwords is for")),
+            Some(id) => error.note(format!(
+                "it is encrypted for the vault id `{id}`, which none of the passwords is for"
+            )),
             None => error,
         };
         error.note(format!("tried {}", ids.join(", "))).hint(hint)
@@ -276,7 +321,12 @@ fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 /// Returns the location of the `$ANSIBLE_VAULT` header at the start of a source.
 fn start(source: &Source) -> Place {
-    Place { source: source.clone(), line: 1, column: 1, length: u32::try_from(MARK.len() - 1).unwrap_or_default() }
+    Place {
+        source: source.clone(),
+        line: 1,
+        column: 1,
+        length: u32::try_from(MARK.len() - 1).unwrap_or_default(),
+    }
 }
 
 #[cfg(test)]

@@ -120,7 +120,9 @@ impl Node {
             Data::Str(s) | Data::Exact(s) | Data::Vault(s) => Value::Str(s.clone()),
             Data::Unsafe(inner) => inner.raw(),
             Data::List(items) => Value::list(items.iter().map(Node::raw)),
-            Data::Map(pairs) => Value::Map(Arc::new(pairs.iter().map(|(k, v)| (k.raw(), v.raw())).collect())),
+            Data::Map(pairs) => {
+                Value::Map(Arc::new(pairs.iter().map(|(k, v)| (k.raw(), v.raw())).collect()))
+            }
         }
     }
     /// Returns the type name used in messages.

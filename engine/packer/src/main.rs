@@ -12,7 +12,9 @@ use std::io::Write;
 
 fn main() -> Result<(), Box<dyn Error>> {
     let words: Vec<String> = std::env::args().skip(1).collect();
-    let [machine, agent, zstd, xz] = &words[..] else { return Err("usage: engine-packer MACHINE AGENT ZSTD XZ".into()) };
+    let [machine, agent, zstd, xz] = &words[..] else {
+        return Err("usage: engine-packer MACHINE AGENT ZSTD XZ".into());
+    };
     let bytes = std::fs::read(agent)?;
     std::fs::write(zstd, with_zstd(&bytes)?)?;
     std::fs::write(xz, with_xz(machine, &bytes)?)?;
@@ -53,7 +55,8 @@ mod tests {
 
     #[test]
     fn both_forms_unpack_to_the_agent() {
-        let agent: Vec<u8> = (0..50_000_u32).flat_map(|number| (number / 7).to_le_bytes()).collect();
+        let agent: Vec<u8> =
+            (0..50_000_u32).flat_map(|number| (number / 7).to_le_bytes()).collect();
         for machine in ["x86_64", "armv7", "aarch64"] {
             let (zstd, xz) = (with_zstd(&agent).unwrap(), with_xz(machine, &agent).unwrap());
             assert!(zstd.len() < agent.len() / 2 && xz.len() < agent.len() / 2);

@@ -15,13 +15,21 @@ pub struct Environment {
 impl Environment {
     /// Returns the environment variables of this process, without those that are not UTF-8.
     pub fn of_process() -> Environment {
-        let text = |(name, value): (std::ffi::OsString, std::ffi::OsString)| Some((name.into_string().ok()?, value.into_string().ok()?));
-        Environment { variables: std::env::vars_os().filter_map(text).collect(), ..Environment::default() }
+        let text = |(name, value): (std::ffi::OsString, std::ffi::OsString)| {
+            Some((name.into_string().ok()?, value.into_string().ok()?))
+        };
+        Environment {
+            variables: std::env::vars_os().filter_map(text).collect(),
+            ..Environment::default()
+        }
     }
 
     /// Returns an environment with only these variables.
-    pub fn of<N: Into<String>, V: Into<String>>(pairs: impl IntoIterator<Item = (N, V)>) -> Environment {
-        let variables = pairs.into_iter().map(|(name, value)| (name.into(), value.into())).collect();
+    pub fn of<N: Into<String>, V: Into<String>>(
+        pairs: impl IntoIterator<Item = (N, V)>,
+    ) -> Environment {
+        let variables =
+            pairs.into_iter().map(|(name, value)| (name.into(), value.into())).collect();
         Environment { variables, ..Environment::default() }
     }
 
@@ -42,7 +50,9 @@ impl Environment {
 
     /// Returns true if a variable is `true`, `1`, `yes` or `on`, in any case.
     pub fn flag(&self, name: &str) -> bool {
-        self.get(name).is_some_and(|value| matches!(value.to_ascii_lowercase().as_str(), "true" | "1" | "yes" | "on"))
+        self.get(name).is_some_and(|value| {
+            matches!(value.to_ascii_lowercase().as_str(), "true" | "1" | "yes" | "on")
+        })
     }
 
     /// Converts a string to a path, expanding a leading `~/` with `HOME`.

@@ -9,23 +9,32 @@ const MAX_ATTEMPTS: u32 = 6;
 /// The longest delay before a retry. A longer `Retry-After` is treated as a final response.
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(60);
 
-/// Sends a request that is safe to repeat, whatever its method, and retries with backoff on 429, 500, 502, 503 and 504, and on responses
-/// that `busy` recognises as throttling.
+/// Sends a request that is safe to repeat, whatever its method, and retries with backoff on 429,
+/// 500, 502, 503 and 504, and on responses that `busy` recognises as throttling.
 ///
 /// # Errors
 /// There is no response, or the retries are used up.
-pub fn ask(request: &Request, around: &Environment, busy: impl Fn(&Response) -> bool) -> Result<Response> {
+pub fn ask(
+    request: &Request,
+    around: &Environment,
+    busy: impl Fn(&Response) -> bool,
+) -> Result<Response> {
     ask_until(request, around, |_| false, busy)
 }
 
-/// Sends a request with retries as `ask` does, but never retries a response that `settled` accepts as final.
+/// Sends a request with retries as `ask` does, but never retries a response that `settled` accepts
+/// as final.
 pub(crate) fn ask_until(
     request: &Request,
     around: &Environment,
     settled: impl Fn(&Response) -> bool,
     busy: impl Fn(&Response) -> bool,
 ) -> Result<Response> {
-    let request = Request { environment: around.pairs(), connections: Some(around.connections.clone()), ..request.clone() };
+    let request = Request {
+        environment: around.pairs(),
+        connections: Some(around.connections.clone()),
+        ..request.clone()
+    };
     let place = without_password(&request.url);
     let place = place.split('?').next().unwrap_or_default();
     let mut tries = 0;
@@ -34,7 +43,10 @@ pub(crate) fn ask_until(
         tries += 1;
         let wait = match answer {
             Ok(answer) => {
-                let Some(wait) = pause(&answer, busy(&answer), tries).filter(|_| !settled(&answer)) else { return Ok(answer) };
+                let Some(wait) = pause(&answer, busy(&answer), tries).filter(|_| !settled(&answer))
+                else {
+                    return Ok(answer);
+                };
                 if tries == MAX_ATTEMPTS {
                     return Err(Box::new(retries_exhausted(place, &answer, busy(&answer))));
                 }
@@ -43,7 +55,11 @@ pub(crate) fn ask_until(
             // A truncated response is worth retrying. An unreachable service is unlikely to recover
             // soon.
             Err(http::Trouble::Broken { .. }) if tries < 3 => backoff(tries),
-            Err(trouble) => return Err(Box::new(Failure::new(format!("no answer from {place}")).note(trouble.to_string()))),
+            Err(trouble) => {
+                return Err(Box::new(
+                    Failure::new(format!("no answer from {place}")).note(trouble.to_string()),
+                ));
+            }
         };
         std::thread::sleep(wait);
     }
@@ -53,34 +69,47 @@ pub(crate) fn ask_until(
 fn retries_exhausted(place: &str, answer: &Response, busy: bool) -> Failure {
     let status = format!("{} {}", answer.status.unwrap_or_default(), answer.reason);
     let failure = match busy || matches!(answer.status, Some(429 | 503)) {
-        true => Failure::new(format!("{place} has too much to do, and said so {MAX_ATTEMPTS} times"))
-            .note(status)
-            .hint("try again later, or ask for less at once"),
+        true => {
+            Failure::new(format!("{place} has too much to do, and said so {MAX_ATTEMPTS} times"))
+                .note(status)
+                .hint("try again later, or ask for less at once")
+        }
         false => Failure::new(format!("{place} fails: it answered {status} {MAX_ATTEMPTS} times")),
     };
     let said = String::from_utf8_lossy(&answer.body);
     let said = said.trim();
     // HTML error pages add nothing useful.
-    let failure = if said.is_empty() || said.starts_with('<') { failure } else { failure.note(said.chars().take(300).collect::<String>()) };
+    let failure = if said.is_empty() || said.starts_with('<') {
+        failure
+    } else {
+        failure.note(said.chars().take(300).collect::<String>())
+    };
     Failure { status: answer.status, ..failure }
 }
 
-/// Returns how long to wait before a retry, by `Retry-After` or backoff; `None` if the response is final or the wait would exceed
-/// `MAX_RETRY_DELAY`.
+/// Returns how long to wait before a retry, by `Retry-After` or backoff; `None` if the response is
+/// final or the wait would exceed `MAX_RETRY_DELAY`.
 fn pause(answer: &Response, busy: bool, tries: u32) -> Option<Duration> {
     if !busy && !matches!(answer.status, Some(429 | 500 | 502 | 503 | 504)) {
         return None;
     }
-    let wanted = answer.header("retry-after").and_then(|seconds| seconds.trim().parse().ok()).map(Duration::from_secs);
+    let wanted = answer
+        .header("retry-after")
+        .and_then(|seconds| seconds.trim().parse().ok())
+        .map(Duration::from_secs);
     let pause = wanted.unwrap_or_else(|| backoff(tries));
     (pause <= MAX_RETRY_DELAY).then_some(pause)
 }
 
-/// Returns the exponential backoff with jitter after this many tries: at most 200 ms after the first, doubling each time.
+/// Returns the exponential backoff with jitter after this many tries: at most 200 ms after the
+/// first, doubling each time.
 fn backoff(tries: u32) -> Duration {
-    let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
+    let now =
+        std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
     let spread = f64::from(now.subsec_nanos() % 1000) / 1000.0;
-    Duration::from_millis(200).saturating_mul(2_u32.saturating_pow(tries - 1)).mul_f64(0.5 + spread / 2.0)
+    Duration::from_millis(200)
+        .saturating_mul(2_u32.saturating_pow(tries - 1))
+        .mul_f64(0.5 + spread / 2.0)
 }
 
 /// Parses a response's body as JSON.
@@ -91,6 +120,10 @@ pub fn json(answer: &Response) -> Result<serde_json::Value> {
     serde_json::from_slice(&answer.body).map_err(|e| {
         let start: String = String::from_utf8_lossy(&answer.body).chars().take(200).collect();
         let place = without_password(&answer.url);
-        Box::new(Failure::new(format!("{place} answered no JSON")).note(e.to_string()).note(format!("its answer starts with {start:?}")))
+        Box::new(
+            Failure::new(format!("{place} answered no JSON"))
+                .note(e.to_string())
+                .note(format!("its answer starts with {start:?}")),
+        )
     })
 }

@@ -30,7 +30,8 @@ pub struct Api<'a> {
 }
 
 impl<'a> Api<'a> {
-    /// Returns an unauthenticated client for the service at the base URL `root`, with a timeout of 60 seconds.
+    /// Returns an unauthenticated client for the service at the base URL `root`, with a timeout of
+    /// 60 seconds.
     pub fn new(name: &'static str, root: impl Into<String>, around: &'a Environment) -> Api<'a> {
         Api {
             name,
@@ -60,8 +61,8 @@ impl<'a> Api<'a> {
         crate::json(&self.ask("GET", path, None)?)
     }
 
-    /// Sends a request with retries; `body` is a media type and content. Credentials are sent only to URLs below the service's own base
-    /// URL.
+    /// Sends a request with retries; `body` is a media type and content. Credentials are sent only
+    /// to URLs below the service's own base URL.
     ///
     /// # Errors
     /// There is no response, or its status is 300 or more.
@@ -71,7 +72,8 @@ impl<'a> Api<'a> {
         // Never send credentials elsewhere, even if a response links to the next page there.
         let is_own = url.strip_prefix(root).is_some_and(|rest| rest.starts_with(['/', '?']));
         let mut headers = if is_own { self.headers.clone() } else { Vec::new() };
-        headers.extend(body.iter().map(|(media, _)| ("Content-Type".to_owned(), (*media).to_owned())));
+        headers
+            .extend(body.iter().map(|(media, _)| ("Content-Type".to_owned(), (*media).to_owned())));
         let request = Request {
             method: method.into(),
             headers,
@@ -94,9 +96,13 @@ impl<'a> Api<'a> {
             return Ok(answer);
         }
         let shown = path.split('?').next().unwrap_or_default();
-        let failure = Failure::new(format!("{} refuses {shown}: {status} {}", self.name, answer.reason));
+        let failure =
+            Failure::new(format!("{} refuses {shown}: {status} {}", self.name, answer.reason));
         let said = error_message(&answer.body);
-        let failure = Failure { status: answer.status, ..if said.is_empty() { failure } else { failure.note(said) } };
+        let failure = Failure {
+            status: answer.status,
+            ..if said.is_empty() { failure } else { failure.note(said) }
+        };
         Err(Box::new(match status {
             401 | 403 if self.headers.is_empty() => failure,
             401 | 403 => failure.hint("check who asks, and what they may read"),
@@ -110,30 +116,48 @@ impl<'a> Api<'a> {
     /// # Errors
     /// Same as [`Api::get`]. Also fails if `next` does, or if a page links to itself as the next
     /// page.
-    pub fn walk(&self, path: &str, mut next: impl FnMut(Json) -> Result<Option<String>>) -> Result<()> {
+    pub fn walk(
+        &self,
+        path: &str,
+        mut next: impl FnMut(Json) -> Result<Option<String>>,
+    ) -> Result<()> {
         let mut at = path.to_owned();
         loop {
             match next(self.get(&at)?)? {
                 None => return Ok(()),
                 Some(after) if after == at => {
-                    return Err(Box::new(Failure::new(format!("{} answers the same page again and again", self.name))));
+                    return Err(Box::new(Failure::new(format!(
+                        "{} answers the same page again and again",
+                        self.name
+                    ))));
                 }
                 Some(after) => at = after,
             }
         }
     }
 
-    /// Collects the items under `key` from all pages of a list; `next` returns the path of the page after a given one.
+    /// Collects the items under `key` from all pages of a list; `next` returns the path of the page
+    /// after a given one.
     ///
     /// # Errors
     /// As [`Api::walk`].
-    pub fn pages(&self, path: &str, key: &str, next: impl Fn(&Json) -> Option<String>) -> Result<Vec<Json>> {
+    pub fn pages(
+        &self,
+        path: &str,
+        key: &str,
+        next: impl Fn(&Json) -> Option<String>,
+    ) -> Result<Vec<Json>> {
         let mut items = Vec::new();
         self.walk(path, |mut page| {
             let after = next(&page);
             match page.get_mut(key).map(Json::take) {
                 Some(Json::Array(found)) => items.extend(found),
-                _ => return Err(Box::new(Failure::new(format!("{} answers no `{key}`", self.name)).note(format!("asked {path}")))),
+                _ => {
+                    return Err(Box::new(
+                        Failure::new(format!("{} answers no `{key}`", self.name))
+                            .note(format!("asked {path}")),
+                    ));
+                }
             }
             Ok(after)
         })?;
@@ -141,17 +165,26 @@ impl<'a> Api<'a> {
     }
 }
 
-/// Returns `path` with the query string of the next-page URL `next`, whose host is ignored: behind a proxy, services report another one.
+/// Returns `path` with the query string of the next-page URL `next`, whose host is ignored: behind
+/// a proxy, services report another one.
 pub fn page_of(path: &str, next: Option<&Json>) -> Option<String> {
     let (_, query) = next?.as_str()?.split_once('?')?;
     Some(format!("{}?{query}", path.split('?').next().unwrap_or_default()))
 }
 
-/// Extracts the message from an error response's body (JSON, SOAP fault or plain text), cut to 300 characters.
+/// Extracts the message from an error response's body (JSON, SOAP fault or plain text), cut to 300
+/// characters.
 fn error_message(body: &[u8]) -> String {
     let text = String::from_utf8_lossy(body);
     let json: Json = serde_json::from_str(&text).unwrap_or_default();
-    let places = ["/error/message", "/error_description", "/message", "/detail", "/errors/0/reason", "/error"];
+    let places = [
+        "/error/message",
+        "/error_description",
+        "/message",
+        "/detail",
+        "/errors/0/reason",
+        "/error",
+    ];
     let said = places.iter().find_map(|place| json.pointer(place)?.as_str()).map(str::to_owned);
     // SOAP services put the message in a fault element.
     let fault = || {
@@ -176,7 +209,10 @@ mod tests {
         assert_eq!(error_message(b" <html> "), "<html>");
         let fault = b"<e:Envelope xmlns:e='s'><e:Body><e:Fault><faultstring>Login failure</faultstring></e:Fault></e:Body></e:Envelope>";
         assert_eq!(error_message(fault), "Login failure");
-        assert_eq!(page_of("/a?b=1", Some(&"http://elsewhere/x/a?b=1&page=2".into())).as_deref(), Some("/a?b=1&page=2"));
+        assert_eq!(
+            page_of("/a?b=1", Some(&"http://elsewhere/x/a?b=1&page=2".into())).as_deref(),
+            Some("/a?b=1&page=2")
+        );
         assert_eq!(page_of("/a", Some(&Json::Null)), None);
     }
 }

@@ -27,7 +27,8 @@ pub fn metadata(file: &Value) -> Option<&Value> {
 /// # Errors
 /// No available key decrypts the file, or the file was modified without its key.
 pub fn opened(file: &Value, around: &Environment) -> Result<Value> {
-    let about = metadata(file).ok_or_else(|| Box::new(Failure::new("it is not encrypted by SOPS")))?;
+    let about =
+        metadata(file).ok_or_else(|| Box::new(Failure::new("it is not encrypted by SOPS")))?;
     let key = data_key(about, around)?;
     let text = |name: &str| about.get(name).map(ToString::to_string).unwrap_or_default();
     let rules = Rules::of(about)?;
@@ -38,13 +39,17 @@ pub fn opened(file: &Value, around: &Environment) -> Result<Value> {
     }
     let mut path = Vec::new();
     let mut data = Map::default();
-    for (name, value) in file.as_map().into_iter().flatten().filter(|(name, _)| name.as_str() != Some("sops")) {
+    for (name, value) in
+        file.as_map().into_iter().flatten().filter(|(name, _)| name.as_str() != Some("sops"))
+    {
         path.push(name.to_string());
         data.insert(name.clone(), opener.value(value, &mut path)?);
         path.pop();
     }
-    let found: String = opener.code.finish().as_ref().iter().map(|byte| format!("{byte:02X}")).collect();
-    let wanted = decrypted(&text("mac"), &key, &text("lastmodified")).map(|value| value.to_string());
+    let found: String =
+        opener.code.finish().as_ref().iter().map(|byte| format!("{byte:02X}")).collect();
+    let wanted =
+        decrypted(&text("mac"), &key, &text("lastmodified")).map(|value| value.to_string());
     match wanted {
         Ok(wanted) if wanted == found => Ok(data.into()),
         _ => Err(Box::new(
@@ -64,14 +69,25 @@ struct Rules {
 impl Rules {
     /// Reads from a file's SOPS metadata the rules for which values are encrypted.
     fn of(about: &Value) -> Result<Rules> {
-        let text = |name: &str| about.get(name).map(ToString::to_string).filter(|text| !text.is_empty());
+        let text =
+            |name: &str| about.get(name).map(ToString::to_string).filter(|text| !text.is_empty());
         let pattern = |name: &str| {
             let compiled = text(name).map(|pattern| fancy_regex::Regex::new(&pattern));
-            compiled.transpose().map_err(|e| Box::new(Failure::new(format!("its `{name}` is no regular expression")).note(e.to_string())))
+            compiled.transpose().map_err(|e| {
+                Box::new(
+                    Failure::new(format!("its `{name}` is no regular expression"))
+                        .note(e.to_string()),
+                )
+            })
         };
         let encrypted_only = about.get("mac_only_encrypted").is_some_and(Value::truthy);
-        if encrypted_only && (text("encrypted_comment_regex").is_some() || text("unencrypted_comment_regex").is_some()) {
-            return Err(Box::new(Failure::new("it chooses values by comments, and its authentication code does not cover the others")));
+        if encrypted_only
+            && (text("encrypted_comment_regex").is_some()
+                || text("unencrypted_comment_regex").is_some())
+        {
+            return Err(Box::new(Failure::new(
+                "it chooses values by comments, and its authentication code does not cover the others",
+            )));
         }
         Ok(Rules {
             encrypted_only,
@@ -83,7 +99,9 @@ impl Rules {
     /// Returns whether the value at `path` must be encrypted. Later rules take precedence.
     fn wants(&self, path: &[String]) -> bool {
         let ends = |suffix: &String| path.iter().any(|name| name.ends_with(suffix.as_str()));
-        let fits = |pattern: &fancy_regex::Regex| path.iter().any(|name| pattern.is_match(name).unwrap_or(false));
+        let fits = |pattern: &fancy_regex::Regex| {
+            path.iter().any(|name| pattern.is_match(name).unwrap_or(false))
+        };
         let mut wanted = !self.suffixes[0].as_ref().is_some_and(ends);
         wanted = self.suffixes[1].as_ref().map_or(wanted, ends);
         wanted = wanted && !self.patterns[0].as_ref().is_some_and(fits);
@@ -98,7 +116,8 @@ struct Decryptor<'a> {
 }
 
 impl Decryptor<'_> {
-    /// Decrypts a value recursively, adding its leaves to the MAC; `path` holds the keys that lead to it.
+    /// Decrypts a value recursively, adding its leaves to the MAC; `path` holds the keys that lead
+    /// to it.
     fn value(&mut self, value: &Value, path: &mut Vec<String>) -> Result<Value> {
         match value {
             Value::Map(pairs) => {
@@ -111,21 +130,32 @@ impl Decryptor<'_> {
                 Ok(data.into())
             }
             // List items share the path of the list.
-            Value::List(items) => items.iter().map(|item| self.value(item, path)).collect::<Result<Vec<_>>>().map(Value::list),
+            Value::List(items) => items
+                .iter()
+                .map(|item| self.value(item, path))
+                .collect::<Result<Vec<_>>>()
+                .map(Value::list),
             Value::Null => Ok(Value::Null),
             leaf => self.leaf(leaf, path),
         }
     }
 
-    /// Decrypts a scalar if it is encrypted, and adds it to the MAC. With `mac_only_encrypted`, plain values are not added, and one that
-    /// should be encrypted is an error.
+    /// Decrypts a scalar if it is encrypted, and adds it to the MAC. With `mac_only_encrypted`,
+    /// plain values are not added, and one that should be encrypted is an error.
     fn leaf(&mut self, value: &Value, path: &[String]) -> Result<Value> {
         let text = value.as_str().unwrap_or_default();
         let sealed = text.starts_with("ENC[AES256_GCM,");
         // The rules only need checking if the MAC omits plain values. Otherwise the MAC detects any
         // change.
-        if self.rules.encrypted_only && !sealed && self.rules.wants(path) && !matches!(value.as_str(), Some("")) {
-            return Err(Box::new(Failure::new(format!("`{}` should be encrypted, and is not", path.join(".")))));
+        if self.rules.encrypted_only
+            && !sealed
+            && self.rules.wants(path)
+            && !matches!(value.as_str(), Some(""))
+        {
+            return Err(Box::new(Failure::new(format!(
+                "`{}` should be encrypted, and is not",
+                path.join(".")
+            ))));
         }
         let opened = match sealed {
             true => decrypted(text, self.key, &format!("{}:", path.join(":")))
@@ -147,19 +177,29 @@ impl Decryptor<'_> {
     }
 }
 
-/// Decrypts `ENC[AES256_GCM,data:…,iv:…,tag:…,type:str]` to a value of its type; `place` is the additional authenticated data.
+/// Decrypts `ENC[AES256_GCM,data:…,iv:…,tag:…,type:str]` to a value of its type; `place` is the
+/// additional authenticated data.
 fn decrypted(text: &str, key: &[u8], place: &str) -> Result<Value> {
-    let damaged = || Box::new(Failure::new("a value is damaged, or stood elsewhere when it was encrypted"));
-    let inner = text.strip_prefix("ENC[AES256_GCM,").and_then(|text| text.split(']').next()).ok_or_else(damaged)?;
-    let part = |name: &str| inner.split(',').find_map(|part| part.strip_prefix(name)).ok_or_else(damaged);
-    let bytes = |name: &str| part(name).and_then(|text| BASE64_STANDARD.decode(text).map_err(|_| damaged()));
+    let damaged =
+        || Box::new(Failure::new("a value is damaged, or stood elsewhere when it was encrypted"));
+    let inner = text
+        .strip_prefix("ENC[AES256_GCM,")
+        .and_then(|text| text.split(']').next())
+        .ok_or_else(damaged)?;
+    let part =
+        |name: &str| inner.split(',').find_map(|part| part.strip_prefix(name)).ok_or_else(damaged);
+    let bytes = |name: &str| {
+        part(name).and_then(|text| BASE64_STANDARD.decode(text).map_err(|_| damaged()))
+    };
     let (mut data, nonce, tag) = (bytes("data:")?, bytes("iv:")?, bytes("tag:")?);
     data.extend(tag);
     if nonce.len() != 32 {
         return Err(damaged());
     }
     let cipher = AesGcm::<Aes256, U32>::new_from_slice(key).map_err(|_| damaged())?;
-    let plain = cipher.decrypt(nonce.as_slice().into(), Payload { msg: &data, aad: place.as_bytes() }).map_err(|_| damaged())?;
+    let plain = cipher
+        .decrypt(nonce.as_slice().into(), Payload { msg: &data, aad: place.as_bytes() })
+        .map_err(|_| damaged())?;
     let plain = String::from_utf8_lossy(&plain).into_owned();
     Ok(match part("type:")? {
         "int" => plain.parse().map_or_else(|_| Value::str(&plain), Value::Int),

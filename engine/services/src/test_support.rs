@@ -6,7 +6,9 @@ use std::sync::{Arc, Mutex};
 
 /// Starts a service that responds with `answer(target, body)`. Returns its URL and a log of the
 /// requests it receives.
-pub fn serve(answer: impl Fn(&str, &str) -> (u16, String) + Send + 'static) -> (String, Arc<Mutex<Vec<String>>>) {
+pub fn serve(
+    answer: impl Fn(&str, &str) -> (u16, String) + Send + 'static,
+) -> (String, Arc<Mutex<Vec<String>>>) {
     serve_with_headers(move |_, target, body| {
         let (status, text) = answer(target, body);
         (status, String::new(), text)
@@ -40,12 +42,14 @@ pub fn serve_with_headers(
             }
             let mut body = vec![0; length];
             lines.read_exact(&mut body).unwrap();
-            let (target, body) = (first.split(' ').nth(1).unwrap_or_default(), String::from_utf8(body).unwrap());
+            let (target, body) =
+                (first.split(' ').nth(1).unwrap_or_default(), String::from_utf8(body).unwrap());
             heard.lock().unwrap().push(format!("{target} {body}"));
             let (status, headers, text) = answer(&own, target, &body);
             let length = text.len();
-            let head =
-                format!("HTTP/1.1 {status} Said\r\nContent-Length: {length}\r\nRetry-After: 0\r\n{headers}Connection: close\r\n\r\n");
+            let head = format!(
+                "HTTP/1.1 {status} Said\r\nContent-Length: {length}\r\nRetry-After: 0\r\n{headers}Connection: close\r\n\r\n"
+            );
             stream.write_all(format!("{head}{text}").as_bytes()).unwrap();
         }
     });

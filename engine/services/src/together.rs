@@ -7,18 +7,24 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 /// Services limit the number of concurrent requests per client.
 const MAX_CONCURRENT_REQUESTS: usize = 16;
 
-/// Calls `ask` for each item on several threads, and returns the results in the order of the items. After a failure no more calls start.
+/// Calls `ask` for each item on several threads, and returns the results in the order of the items.
+/// After a failure no more calls start.
 ///
 /// # Errors
 /// The first failure in that order.
-pub fn side_by_side<I: Sync, T: Send>(items: &[I], ask: impl Fn(&I) -> Result<T> + Sync) -> Result<Vec<T>> {
+pub fn side_by_side<I: Sync, T: Send>(
+    items: &[I],
+    ask: impl Fn(&I) -> Result<T> + Sync,
+) -> Result<Vec<T>> {
     let next = AtomicUsize::new(0);
     let answers: Vec<Mutex<Option<Result<T>>>> = items.iter().map(|_| Mutex::new(None)).collect();
     let failed = std::sync::atomic::AtomicBool::new(false);
     let work = || {
         while !failed.load(Ordering::Relaxed) {
             let number = next.fetch_add(1, Ordering::Relaxed);
-            let (Some(item), Some(answer)) = (items.get(number), answers.get(number)) else { return };
+            let (Some(item), Some(answer)) = (items.get(number), answers.get(number)) else {
+                return;
+            };
             let said = ask(item);
             failed.fetch_or(said.is_err(), Ordering::Relaxed);
             *answer.lock().unwrap_or_else(std::sync::PoisonError::into_inner) = Some(said);
@@ -32,7 +38,10 @@ pub fn side_by_side<I: Sync, T: Send>(items: &[I], ask: impl Fn(&I) -> Result<T>
         work();
     });
     // Skipped items always come after a failure, so they can be ignored.
-    answers.into_iter().filter_map(|answer| answer.into_inner().unwrap_or_else(std::sync::PoisonError::into_inner)).collect()
+    answers
+        .into_iter()
+        .filter_map(|answer| answer.into_inner().unwrap_or_else(std::sync::PoisonError::into_inner))
+        .collect()
 }
 
 #[cfg(test)]
@@ -48,7 +57,9 @@ mod tests {
             Ok(n * 2)
         };
         assert_eq!(side_by_side(&items, ask), Ok(items.iter().map(|n| n * 2).collect()));
-        let refused = side_by_side(&items, |n| if *n == 5 { Err(Box::new(Failure::new("five"))) } else { Ok(()) });
+        let refused = side_by_side(&items, |n| {
+            if *n == 5 { Err(Box::new(Failure::new("five"))) } else { Ok(()) }
+        });
         assert_eq!(refused.unwrap_err().summary, "five");
         assert_eq!(side_by_side(&[], |(): &()| Ok(1)), Ok(Vec::new()));
     }

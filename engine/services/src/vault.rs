@@ -41,16 +41,28 @@ impl Session<'_> {
     ///
     /// # Errors
     /// The server is unreachable or returns an error.
-    pub fn log_in(&self, path: &str, fields: &[(&str, String)]) -> Result<(String, Option<Duration>)> {
-        let body: serde_json::Map<String, Json> = fields.iter().map(|(name, value)| ((*name).to_owned(), json!(value))).collect();
-        let answer = self.ask("POST", &format!("auth/{path}"), Some(body.into()))?.unwrap_or_default();
+    pub fn log_in(
+        &self,
+        path: &str,
+        fields: &[(&str, String)],
+    ) -> Result<(String, Option<Duration>)> {
+        let body: serde_json::Map<String, Json> =
+            fields.iter().map(|(name, value)| ((*name).to_owned(), json!(value))).collect();
+        let answer =
+            self.ask("POST", &format!("auth/{path}"), Some(body.into()))?.unwrap_or_default();
         let token = answer.pointer("/auth/client_token").and_then(Json::as_str);
-        let token = token.ok_or_else(|| Box::new(Failure::new(format!("the login at auth/{path} gives no token"))))?;
-        let seconds = answer.pointer("/auth/lease_duration").and_then(Json::as_u64).filter(|seconds| *seconds > 0);
+        let token = token.ok_or_else(|| {
+            Box::new(Failure::new(format!("the login at auth/{path} gives no token")))
+        })?;
+        let seconds = answer
+            .pointer("/auth/lease_duration")
+            .and_then(Json::as_u64)
+            .filter(|seconds| *seconds > 0);
         Ok((token.to_owned(), seconds.map(|seconds| Duration::from_secs(seconds * 9 / 10))))
     }
 
-    /// Reads a path and returns the whole JSON response, metadata included, or `None` if nothing is there.
+    /// Reads a path and returns the whole JSON response, metadata included, or `None` if nothing is
+    /// there.
     ///
     /// # Errors
     /// As [`Session::log_in`].
@@ -58,12 +70,18 @@ impl Session<'_> {
         self.ask("GET", path.trim_start_matches('/'), None)
     }
 
-    /// Sends an API request for a path below `/v1/` and returns the JSON response. Returns `None` for an empty body, or a 404 without
-    /// `data`.
+    /// Sends an API request for a path below `/v1/` and returns the JSON response. Returns `None`
+    /// for an empty body, or a 404 without `data`.
     fn ask(&self, method: &str, path: &str, body: Option<Json>) -> Result<Option<Json>> {
-        let given =
-            [("X-Vault-Request", Some("true")), ("X-Vault-Token", self.token), ("X-Vault-Namespace", self.server.namespace.as_deref())];
-        let headers = given.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?.to_owned()))).collect();
+        let given = [
+            ("X-Vault-Request", Some("true")),
+            ("X-Vault-Token", self.token),
+            ("X-Vault-Namespace", self.server.namespace.as_deref()),
+        ];
+        let headers = given
+            .into_iter()
+            .filter_map(|(name, value)| Some((name.to_owned(), value?.to_owned())))
+            .collect();
         let place = format!("{}/v1/{path}", self.server.url.trim_end_matches('/'));
         let request = Request {
             method: method.into(),
@@ -77,24 +95,44 @@ impl Session<'_> {
         };
         // A sealed vault returns 503, and retrying does not unseal it:
         // https://developer.hashicorp.com/vault/api-docs#http-status-codes
-        let is_sealed = |answer: &Response| answer.status == Some(503) && String::from_utf8_lossy(&answer.body).contains("sealed");
+        let is_sealed = |answer: &Response| {
+            answer.status == Some(503) && String::from_utf8_lossy(&answer.body).contains("sealed")
+        };
         let answer = patience::ask_until(&request, self.around, is_sealed, |_| false)?;
         if is_sealed(&answer) {
-            let failure = Failure { status: answer.status, ..Failure::new(format!("the vault at {} is sealed", self.server.url)) };
+            let failure = Failure {
+                status: answer.status,
+                ..Failure::new(format!("the vault at {} is sealed", self.server.url))
+            };
             return Err(Box::new(failure.hint("`vault operator unseal` opens it")));
         }
         let status = answer.status.unwrap_or_default();
         if status == 404 {
             // A deleted version still has metadata.
-            return Ok(crate::json(&answer).ok().filter(|json| json.get("data").is_some_and(|data| !data.is_null())));
+            return Ok(crate::json(&answer)
+                .ok()
+                .filter(|json| json.get("data").is_some_and(|data| !data.is_null())));
         }
         if (200..300).contains(&status) {
             return if answer.body.is_empty() { Ok(None) } else { crate::json(&answer).map(Some) };
         }
         let said = crate::json(&answer).unwrap_or_default();
-        let errors: Vec<&str> = said.get("errors").and_then(Json::as_array).into_iter().flatten().filter_map(Json::as_str).collect();
-        let failure = Failure { status: answer.status, ..Failure::new(format!("the vault refuses {path}: {status} {}", answer.reason)) };
-        let failure = errors.iter().map(|error| error.trim()).filter(|error| !error.is_empty()).fold(failure, Failure::note);
+        let errors: Vec<&str> = said
+            .get("errors")
+            .and_then(Json::as_array)
+            .into_iter()
+            .flatten()
+            .filter_map(Json::as_str)
+            .collect();
+        let failure = Failure {
+            status: answer.status,
+            ..Failure::new(format!("the vault refuses {path}: {status} {}", answer.reason))
+        };
+        let failure = errors
+            .iter()
+            .map(|error| error.trim())
+            .filter(|error| !error.is_empty())
+            .fold(failure, Failure::note);
         let failure = failure.note(format!("asked {}", self.server.url));
         Err(Box::new(match status {
             403 => failure.hint("the token may have expired, or its policy does not allow this path; `vault token lookup` shows it"),

@@ -24,7 +24,10 @@ impl Answer {
 
     /// Returns the child elements of `of`, with their local names.
     pub fn children(&self, of: Id) -> impl Iterator<Item = (&str, Id)> {
-        self.tree.nodes[of].children.iter().filter_map(|id| Some((self.tree.name(*id)?.local.as_str(), *id)))
+        self.tree.nodes[of]
+            .children
+            .iter()
+            .filter_map(|id| Some((self.tree.name(*id)?.local.as_str(), *id)))
     }
 
     /// Returns the first child element of `of` with this name.
@@ -37,19 +40,25 @@ impl Answer {
         path.iter().try_fold(self.root(), |at, name| self.child(at, name))
     }
 
-    /// Returns the text of the element reached by following these child names from the root, or `None` if it is missing or empty.
+    /// Returns the text of the element reached by following these child names from the root, or
+    /// `None` if it is missing or empty.
     pub fn text(&self, path: &[&str]) -> Option<String> {
         Some(self.content(self.at(path)?)).filter(|text| !text.is_empty())
     }
 
     /// Returns an element's attribute by its qualified name.
     pub(crate) fn attribute(&self, of: Id, name: &str) -> Option<&str> {
-        self.tree.attributes(of).iter().find(|(known, _)| known.written() == name).map(|(_, value)| value.as_str())
+        self.tree
+            .attributes(of)
+            .iter()
+            .find(|(known, _)| known.written() == name)
+            .map(|(_, value)| value.as_str())
     }
 
     /// Returns the `xsi:type` of an element, without its namespace prefix.
     pub(crate) fn stated_type(&self, of: Id) -> Option<&str> {
-        let is_type = |name: &Name| name.local == "type" && name.space.as_deref() == Some(XSI_NAMESPACE);
+        let is_type =
+            |name: &Name| name.local == "type" && name.space.as_deref() == Some(XSI_NAMESPACE);
         let (_, kind) = self.tree.attributes(of).iter().find(|(name, _)| is_type(name))?;
         Some(kind.rsplit(':').next().unwrap_or(kind))
     }

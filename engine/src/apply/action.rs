@@ -30,7 +30,8 @@ use protocol::value::Map;
 use std::sync::Arc;
 
 /// Actions that do not support `async`, because part of their work runs on the controller.
-const ACTIONS_WITHOUT_ASYNC: [&str; 6] = ["copy", "template", "unarchive", "script", "fetch", "raw"];
+const ACTIONS_WITHOUT_ASYNC: [&str; 6] =
+    ["copy", "template", "unarchive", "script", "fetch", "raw"];
 
 /// Renders a task's arguments, runs its action once (for the task or for one loop item), and
 /// redacts secrets in the result.
@@ -60,7 +61,8 @@ pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
     let subject_argument = may_be_unknown.then(|| subject::arguments(&args));
     let mut done = if ctx.run.held_to.get().is_some() {
         let subject = subject::of(ctx, scope, &args);
-        Box::pin(ctx.run_reviewed(scope, subject, covered.clone(), act(ctx, scope, &called, args))).await
+        Box::pin(ctx.run_reviewed(scope, subject, covered.clone(), act(ctx, scope, &called, args)))
+            .await
     } else {
         act(ctx, scope, &called, args).await
     };
@@ -77,10 +79,18 @@ pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
     }
 }
 
-/// Dispatches rendered arguments to the controller action, action plugin or module named `called`, and returns its result.
-pub(crate) async fn act(ctx: &TaskContext<'_>, scope: &HostScope, called: &str, args: Map) -> Result<ActionResult> {
+/// Dispatches rendered arguments to the controller action, action plugin or module named `called`,
+/// and returns its result.
+pub(crate) async fn act(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    called: &str,
+    args: Map,
+) -> Result<ActionResult> {
     let name = short_name(called);
-    if ACTIONS_WITHOUT_ASYNC.contains(&name) && ctx.number(ctx.task.background.as_ref(), "async", scope)?.is_some_and(|s| s > 0.0) {
+    if ACTIONS_WITHOUT_ASYNC.contains(&name)
+        && ctx.number(ctx.task.background.as_ref(), "async", scope)?.is_some_and(|s| s > 0.0)
+    {
         return Ok(ActionResult::failed(format!("This action ({name}) does not support async.")));
     }
     match name {
@@ -96,21 +106,31 @@ pub(crate) async fn act(ctx: &TaskContext<'_>, scope: &HostScope, called: &str, 
         "raw" => Box::pin(raw::raw(ctx, scope, &args)).await,
         "reboot" => Box::pin(reboot::reboot(ctx, scope, &args)).await,
         "setup" | "gather_facts" => Box::pin(facts::gather(ctx, scope, args)).await,
-        "copy" | "template" | "unarchive" | "script" | "binary" | "assemble" | "uri" | "k8s" | "kubernetes" => {
-            match content::prepare(ctx, scope, name, args.clone()) {
-                Ok(content::ModuleCall::Unknown(what)) => Ok(depends_on_unknown(ctx, scope, name, &args, &what).await),
-                Ok(content::ModuleCall::Ready { module, args }) => on_host(ctx, scope, &module, args).await,
-                Ok(content::ModuleCall::MissingTemplate(error)) => Ok(ActionResult { broken: false, ..ActionResult::broken(&error) }),
-                Err(error) if error.kind == Kind::Unknown => Ok(depends_on_unknown(ctx, scope, name, &args, &error.summary).await),
-                Err(error) => Err(error),
+        "copy" | "template" | "unarchive" | "script" | "binary" | "assemble" | "uri" | "k8s"
+        | "kubernetes" => match content::prepare(ctx, scope, name, args.clone()) {
+            Ok(content::ModuleCall::Unknown(what)) => {
+                Ok(depends_on_unknown(ctx, scope, name, &args, &what).await)
             }
-        }
+            Ok(content::ModuleCall::Ready { module, args }) => {
+                on_host(ctx, scope, &module, args).await
+            }
+            Ok(content::ModuleCall::MissingTemplate(error)) => {
+                Ok(ActionResult { broken: false, ..ActionResult::broken(&error) })
+            }
+            Err(error) if error.kind == Kind::Unknown => {
+                Ok(depends_on_unknown(ctx, scope, name, &args, &error.summary).await)
+            }
+            Err(error) => Err(error),
+        },
         "async_status" => Box::pin(background::status(ctx, scope, args)).await,
         "fetch" => Box::pin(fetch::fetch(ctx, scope, &args)).await,
         "synchronize" => Box::pin(synchronize::synchronize(ctx, scope, args)).await,
         "wait_for_connection" => Box::pin(raw::wait_for_connection(ctx, scope, &args)).await,
         _ if modules::registry::find(name).is_some() => on_host(ctx, scope, name, args).await,
-        _ => match (library::action_among(called, &ctx.inherited.collections()), external::find(ctx, scope, called)) {
+        _ => match (
+            library::action_among(called, &ctx.inherited.collections()),
+            external::find(ctx, scope, called),
+        ) {
             (Some(plugin), _) => Box::pin(python::run(ctx, scope, plugin, args)).await,
             (None, Some(path)) => Box::pin(external::run(ctx, scope, name, &path, args)).await,
             (None, None) => on_host(ctx, scope, name, args).await,

@@ -88,8 +88,16 @@ pub(crate) struct UncertainInclude {
 }
 
 /// Returns the variable scope of a step on a host.
-pub(crate) fn scope_of(run: &Run, batch: &Batch, step: &Step, host: &str, snapshot: &Snapshot) -> HostScope {
-    let scope = HostScope::of_host(&run.fleet, host).in_play(batch.instance.clone()).in_context(step.context.clone());
+pub(crate) fn scope_of(
+    run: &Run,
+    batch: &Batch,
+    step: &Step,
+    host: &str,
+    snapshot: &Snapshot,
+) -> HostScope {
+    let scope = HostScope::of_host(&run.fleet, host)
+        .in_play(batch.instance.clone())
+        .in_context(step.context.clone());
     let scope = scope.for_module(step.module());
     let failure = run.progress.failure(host);
     let scope = if failure.is_empty() { scope } else { scope.with_locals(failure) };
@@ -150,7 +158,10 @@ impl TaskContext<'_> {
                 self.snapshot.settle();
                 self.run.progress.begin(self.host, &self.name);
                 if short_name(&self.task.action.module) != "meta" {
-                    self.run.observer.observe(&Event::TaskStarted { task: self.name.clone(), host: self.host.to_string() });
+                    self.run.observer.observe(&Event::TaskStarted {
+                        task: self.name.clone(),
+                        host: self.host.to_string(),
+                    });
                 }
             }
             is_valid
@@ -158,20 +169,22 @@ impl TaskContext<'_> {
         *self.started.get_or_init(start).await
     }
 
-    /// Returns true if the assumptions under which a request was speculatively rendered from this scope still hold. If not, later items of
-    /// the loop are held back too, and run one by one.
+    /// Returns true if the assumptions under which a request was speculatively rendered from this
+    /// scope still hold. If not, later items of the loop are held back too, and run one by one.
     pub(crate) fn may_send(&self, scope: &HostScope) -> bool {
         let is_final = scope.pending.as_ref().is_none_or(|pending| pending.is_valid());
-        let may_send = is_final && (self.started.get() == Some(&true) || self.slot.is_valid(self.snapshot));
+        let may_send =
+            is_final && (self.started.get() == Some(&true) || self.slot.is_valid(self.snapshot));
         self.items_run_singly.fetch_or(!may_send, Ordering::Relaxed);
         may_send
     }
 
-    /// Returns true if the task was prepared speculatively on assumptions that did not hold, or the host refused it: its result is
-    /// discarded and it runs again.
+    /// Returns true if the task was prepared speculatively on assumptions that did not hold, or the
+    /// host refused it: its result is discarded and it runs again.
     pub(crate) fn is_void(&self, scope: &HostScope) -> bool {
         let is_final = scope.pending.as_ref().is_none_or(|pending| pending.is_valid());
-        let may_count = self.started.get().copied().unwrap_or_else(|| self.slot.is_valid(self.snapshot));
+        let may_count =
+            self.started.get().copied().unwrap_or_else(|| self.slot.is_valid(self.snapshot));
         !is_final || !may_count || self.was_refused.load(Ordering::Relaxed)
     }
 
@@ -185,7 +198,11 @@ impl TaskContext<'_> {
     /// requests sent before a failure.
     pub(crate) fn queue_position(&self) -> messages::QueuePosition {
         let is_speculative = !self.snapshot.is_next && self.started.get().is_none();
-        messages::QueuePosition { number: self.slot.number(), failures: self.snapshot.failures, ahead: is_speculative }
+        messages::QueuePosition {
+            number: self.slot.number(),
+            failures: self.snapshot.failures,
+            ahead: is_speculative,
+        }
     }
 
     /// Records that the host refused to start the task.

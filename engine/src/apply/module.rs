@@ -50,7 +50,9 @@ const PASSWORDS: [&str; 2] = ["password", "login_password"];
 
 /// Returns true if a module can plan what it creates without knowing the password.
 fn plans_without_password(module: &str) -> bool {
-    ["mysql_", "postgresql_", "mongodb_user", "rabbitmq_user", "user"].iter().any(|name| module.starts_with(name))
+    ["mysql_", "postgresql_", "mongodb_user", "rabbitmq_user", "user"]
+        .iter()
+        .any(|name| module.starts_with(name))
 }
 
 /// Arguments with placeholders for unknown values.
@@ -62,15 +64,35 @@ struct PartialArguments {
 
 /// In a plan, substitutes placeholders for the unknown parts of content, owner and password
 /// arguments. Returns `None` if other arguments are also unknown, during apply, or under `no_log`.
-fn with_placeholders(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Option<PartialArguments> {
-    let passwords = if plans_without_password(short_name(&ctx.task.action.module)) { &PASSWORDS[..] } else { &[] };
-    let known = || with_placeholders_for(ctx, scope, args, &[&CONTENT_ARGUMENTS[..], &ACCOUNT_ARGUMENTS, passwords].concat());
+fn with_placeholders(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    args: &Map,
+) -> Option<PartialArguments> {
+    let passwords = if plans_without_password(short_name(&ctx.task.action.module)) {
+        &PASSWORDS[..]
+    } else {
+        &[]
+    };
+    let known = || {
+        with_placeholders_for(
+            ctx,
+            scope,
+            args,
+            &[&CONTENT_ARGUMENTS[..], &ACCOUNT_ARGUMENTS, passwords].concat(),
+        )
+    };
     if ctx.run.live || scope.hidden { None } else { known() }
 }
 
 /// Substitutes placeholders for the unknown parts of the arguments in `names`. Returns `None` if
 /// another argument is unknown, or if one of them cannot be partially rendered.
-fn with_placeholders_for(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map, names: &[&str]) -> Option<PartialArguments> {
+fn with_placeholders_for(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    args: &Map,
+    names: &[&str],
+) -> Option<PartialArguments> {
     let (mut args, mut secret) = (args.clone(), false);
     for (name, value) in args.iter_mut().filter(|(_, value)| value.first_unknown().is_some()) {
         let name = name.as_str().filter(|name| names.contains(name))?;
@@ -86,14 +108,24 @@ fn with_placeholders_for(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map, n
 }
 
 /// Runs a module on the task's host with rendered arguments.
-pub(crate) async fn on_host(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, mut args: Map) -> Result<ActionResult> {
+pub(crate) async fn on_host(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    module: &str,
+    mut args: Map,
+) -> Result<ActionResult> {
     let Some(known) = modules::registry::find(module) else {
-        return Err(Box::new(crate::playbook::unknown_module(&ctx.task.action.module, &ctx.task.action.place)));
+        return Err(Box::new(crate::playbook::unknown_module(
+            &ctx.task.action.module,
+            &ctx.task.action.place,
+        )));
     };
     let mut gaps = args.shift_remove(GAPS);
     let covered = args.shift_remove(COVERED);
-    let given =
-        ACCOUNT_ARGUMENTS.iter().any(|name| args.get(*name).is_some_and(|value| value.first_unknown().is_some())).then(|| args.clone());
+    let given = ACCOUNT_ARGUMENTS
+        .iter()
+        .any(|name| args.get(*name).is_some_and(|value| value.first_unknown().is_some()))
+        .then(|| args.clone());
     if let Some(what) = args.values().find_map(Value::first_unknown) {
         let Some(known) = with_placeholders(ctx, scope, &args) else {
             return Ok(depends_on_unknown(ctx, scope, module, &args, what).await);
@@ -120,18 +152,23 @@ pub(crate) async fn on_host(ctx: &TaskContext<'_>, scope: &HostScope, module: &s
         return Box::pin(background::run(ctx, scope, &target, known.name, args, how)).await;
     }
     // These depend only on files, so even a plan can determine whether the command would run.
-    let decided = matches!(known.name, "command" | "shell") && ["creates", "removes"].iter().any(|name| args.contains_key(*name));
+    let decided = matches!(known.name, "command" | "shell")
+        && ["creates", "removes"].iter().any(|name| args.contains_key(*name));
     // External modules report their own secret arguments.
-    let invocation = (includes_invocation(ctx, scope) && known.name != "foreign").then(|| invocation::invocation(known, &args));
+    let invocation = (includes_invocation(ctx, scope) && known.name != "foreign")
+        .then(|| invocation::invocation(known, &args));
     args.extend(gaps.map(|what| (GAPS.into(), what)));
     args.extend(covered.map(|text| (COVERED.into(), text)));
     let asked = packages::names(&args);
-    let mut response = send(ctx, scope, &target, known.name, args).await.map_err(|error| not_in_inventory(ctx, &target, error))?;
+    let mut response = send(ctx, scope, &target, known.name, args)
+        .await
+        .map_err(|error| not_in_inventory(ctx, &target, error))?;
     packages::mark(&mut response.changes, &asked);
     // If the owner is unknown, there is no way to tell whether an existing file has a different
     // one.
     let may_be_others = |change: &Change| {
-        change.action == ChangeAction::Update && change.fields.iter().any(|field| ACCOUNT_ARGUMENTS.contains(&field.name.as_str()))
+        change.action == ChangeAction::Update
+            && change.fields.iter().any(|field| ACCOUNT_ARGUMENTS.contains(&field.name.as_str()))
     };
     if let Some(args) = given.filter(|_| response.changes.iter().any(may_be_others))
         && let Some(what) = args.values().find_map(Value::first_unknown)
@@ -141,14 +178,17 @@ pub(crate) async fn on_host(ctx: &TaskContext<'_>, scope: &HostScope, module: &s
     if ctx.only().is_some() {
         return Ok(ctx.selected_result(response, &target));
     }
-    let left_out = matches!(known.name, "script" | "unarchive" | "foreign") && matches!(response.status, WireStatus::Skipped);
+    let left_out = matches!(known.name, "script" | "unarchive" | "foreign")
+        && matches!(response.status, WireStatus::Skipped);
     let mut done = performed(response, target.delegate);
     done.returns.extend(invocation.map(|told| ("invocation".into(), told)));
     if done.returns.contains_key("invocation") && !includes_invocation(ctx, scope) {
         // Ansible's module library adds it.
         done.returns.shift_remove("invocation");
     }
-    if let Some((_, poll)) = job.filter(|_| ctx.run.fleet.prediction.is_some() && done.status == Status::Ok) {
+    if let Some((_, poll)) =
+        job.filter(|_| ctx.run.fleet.prediction.is_some() && done.status == Status::Ok)
+    {
         background::predict_result(&mut done, poll);
     }
     if left_out {
@@ -158,7 +198,11 @@ pub(crate) async fn on_host(ctx: &TaskContext<'_>, scope: &HostScope, module: &s
     if checks(ctx, scope)? && !done.changes.is_empty() && done.changes.iter().all(runs) {
         let is_command = matches!(known.name, "command" | "shell");
         let mut returns = if is_command { without_output(done.returns) } else { Map::default() };
-        let msg = if is_command { "Command would have run if not in check mode" } else { "Check mode is not supported for this task." };
+        let msg = if is_command {
+            "Command would have run if not in check mode"
+        } else {
+            "Check mode is not supported for this task."
+        };
         returns.insert("msg".into(), msg.into());
         return Ok(match decided {
             true => ActionResult { returns, ..done },
@@ -173,11 +217,18 @@ pub(crate) async fn on_host(ctx: &TaskContext<'_>, scope: &HostScope, module: &s
 }
 
 /// Runs a module on a host other than the task's own.
-pub(crate) async fn on_target(ctx: &TaskContext<'_>, scope: &HostScope, target: &Target, module: &str, args: Map) -> Result<ActionResult> {
+pub(crate) async fn on_target(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    target: &Target,
+    module: &str,
+    args: Map,
+) -> Result<ActionResult> {
     if let Some(what) = args.values().find_map(Value::first_unknown) {
         return Ok(depends_on_unknown(ctx, scope, module, &args, what).await);
     }
-    let known = modules::registry::find(module).ok_or_else(|| Diagnostic::input(format!("this build has no module `{module}`")))?;
+    let known = modules::registry::find(module)
+        .ok_or_else(|| Diagnostic::input(format!("this build has no module `{module}`")))?;
     if let Err(error) = (known.check)(&args) {
         return Ok(ActionResult::broken(&at_argument(ctx, error)));
     }
@@ -189,11 +240,18 @@ pub(crate) async fn on_target(ctx: &TaskContext<'_>, scope: &HostScope, target: 
     Ok(if ctx.run.live && !changes_host(ctx, scope)? { without_unknown(done) } else { done })
 }
 
-/// Adds a spelling suggestion to an unreachable error if the `delegate_to` host is not in the inventory. Other errors pass unchanged.
-fn not_in_inventory(ctx: &TaskContext<'_>, target: &Target, error: Box<Diagnostic>) -> Box<Diagnostic> {
+/// Adds a spelling suggestion to an unreachable error if the `delegate_to` host is not in the
+/// inventory. Other errors pass unchanged.
+fn not_in_inventory(
+    ctx: &TaskContext<'_>,
+    target: &Target,
+    error: Box<Diagnostic>,
+) -> Box<Diagnostic> {
     let inventory = crate::vars::read(&ctx.run.fleet.inventory);
     match (&target.delegate, ctx.inherited.nearest("delegate_to")) {
-        (Some(name), Some(node)) if error.kind == Kind::Unreachable && !inventory.hosts.contains_key(name) => {
+        (Some(name), Some(node))
+            if error.kind == Kind::Unreachable && !inventory.hosts.contains_key(name) =>
+        {
             let error = error.at(node.place()).label(format!("the inventory has no host `{name}`"));
             Box::new(error.nearest(name, inventory.hosts.keys().map(String::as_str)))
         }
@@ -208,7 +266,8 @@ pub(crate) async fn leave_open(ctx: &TaskContext<'_>, scope: &HostScope, args: &
     if !ctx.start().await {
         return;
     }
-    let path = modules::registry::place_named(&ctx.task.action.module, args).or_else(|| known_directory(ctx, scope, args));
+    let path = modules::registry::place_named(&ctx.task.action.module, args)
+        .or_else(|| known_directory(ctx, scope, args));
     let removes_unknown_path = path.is_none()
         && args.get("state").and_then(Value::as_str) == Some("absent")
         && ["path", "dest"].iter().any(|name| args.contains_key(*name));
@@ -224,7 +283,8 @@ pub(crate) async fn leave_open(ctx: &TaskContext<'_>, scope: &HostScope, args: &
         // shows which units may be stopped.
         let stops_unit = known.is_some_and(|known| modules::registry::stops_unit(known.name, args));
         let partly_known: &[&str] = if stops_unit { &["name"] } else { &["_raw_params", "cmd"] };
-        let args = without_executing(|| with_placeholders_for(ctx, scope, args, partly_known)).map(|sketch| sketch.args);
+        let args = without_executing(|| with_placeholders_for(ctx, scope, args, partly_known))
+            .map(|sketch| sketch.args);
         let args = args.filter(|args| known.is_some_and(|known| (known.check)(args).is_ok()));
         // If the host is unreachable, the task itself reports that.
         let _ = match known.zip(args) {
@@ -238,16 +298,26 @@ pub(crate) async fn leave_open(ctx: &TaskContext<'_>, scope: &HostScope, args: &
     }
 }
 
-/// Returns the directory, with a trailing slash, below which a task writes if only the beginning of its path is known.
+/// Returns the directory, with a trailing slash, below which a task writes if only the beginning of
+/// its path is known.
 fn known_directory(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Option<String> {
-    let path = ["path", "dest"].iter().any(|name| args.contains_key(*name)).then(|| subject::of(ctx, scope, args))?;
+    let path = ["path", "dest"]
+        .iter()
+        .any(|name| args.contains_key(*name))
+        .then(|| subject::of(ctx, scope, args))?;
     let (directory, _) = path.split_once(GAP)?.0.rsplit_once('/')?;
     directory.starts_with('/').then(|| format!("{directory}/"))
 }
 
 /// Returns the result of a task whose arguments are unknown at plan time, and marks what the task
 /// may change as unknown.
-pub(crate) async fn depends_on_unknown(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, args: &Map, what: &str) -> ActionResult {
+pub(crate) async fn depends_on_unknown(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    module: &str,
+    args: &Map,
+    what: &str,
+) -> ActionResult {
     if !ctx.run.live && !modules::registry::only_reads(module) {
         leave_open(ctx, scope, args, &format!("the task `{}`", ctx.name.name)).await;
     }
@@ -262,6 +332,7 @@ fn includes_invocation(ctx: &TaskContext<'_>, scope: &HostScope) -> bool {
         Some(Binding::Source(node)) => ctx.run.templates.value(&node, &scope.shared()).ok(),
         _ => None,
     };
-    let asked = given.and_then(|value| bool::from_value(&value).ok()).unwrap_or(ctx.run.more.invocation);
+    let asked =
+        given.and_then(|value| bool::from_value(&value).ok()).unwrap_or(ctx.run.more.invocation);
     asked || ctx.run.fleet.options.verbosity > 2
 }

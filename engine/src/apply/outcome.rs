@@ -17,7 +17,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The placeholder for a hidden result. Playbooks and users rely on this exact text.
-pub(crate) const CENSORED: &str = "the output has been hidden due to the fact that 'no_log: true' was specified for this result";
+pub(crate) const CENSORED: &str =
+    "the output has been hidden due to the fact that 'no_log: true' was specified for this result";
 
 /// The placeholder for a hidden message.
 const HIDDEN_MESSAGE: &str = "(hidden: `no_log: true`)";
@@ -110,7 +111,8 @@ impl TaskOutcome {
         value.insert("skip_reason".into(), "Conditional result was False".into());
         if let Some(condition) = &condition {
             // A literal `false` condition is shown as a boolean.
-            let shown = if condition == "False" { Value::Bool(false) } else { condition.as_str().into() };
+            let shown =
+                if condition == "False" { Value::Bool(false) } else { condition.as_str().into() };
             value.insert("false_condition".into(), shown);
         }
         value.insert("failed".into(), Value::Bool(false));
@@ -119,11 +121,15 @@ impl TaskOutcome {
 
     /// Returns an outcome that is known only after apply.
     pub(crate) fn unknown(register: &str, why: String) -> TaskOutcome {
-        TaskOutcome { changed: Changed::Unknown, message: Some(why), ..TaskOutcome::plain(Status::Unknown, Value::unknown(register)) }
+        TaskOutcome {
+            changed: Changed::Unknown,
+            message: Some(why),
+            ..TaskOutcome::plain(Status::Unknown, Value::unknown(register))
+        }
     }
 
-    /// Returns the outcome for an error in the task itself, such as a bad template or argument: a failure, or unknown if the error is of
-    /// the kind `Unknown`.
+    /// Returns the outcome for an error in the task itself, such as a bad template or argument: a
+    /// failure, or unknown if the error is of the kind `Unknown`.
     pub(crate) fn broken(error: &Diagnostic) -> TaskOutcome {
         TaskOutcome::of(ActionResult::broken(error), "")
     }
@@ -153,7 +159,10 @@ impl TaskOutcome {
             self.rename_entry("exception", &format!("{keyword}_suppressed_exception"));
         }
         let kind = if failed_before { "Module" } else { "Action" };
-        let message = format!("Task failed: {kind} failed: A '{keyword}' expression failed: {}", error.words());
+        let message = format!(
+            "Task failed: {kind} failed: A '{keyword}' expression failed: {}",
+            error.words()
+        );
         // `break_when` is evaluated after the item has finished.
         if keyword != "break_when" {
             self.set_default_message(&message);
@@ -167,7 +176,9 @@ impl TaskOutcome {
     /// Sets `msg` in the registered result unless the module has set it.
     fn set_default_message(&mut self, message: &str) {
         // A message with this prefix was generated from an exception, not by the module.
-        let is_said = |said: &Value| said.truthy() && !said.as_str().is_some_and(|text| text.starts_with("Task failed: "));
+        let is_said = |said: &Value| {
+            said.truthy() && !said.as_str().is_some_and(|text| text.starts_with("Task failed: "))
+        };
         if !self.value.get("msg").is_some_and(is_said) {
             self.set_value("msg", message.into());
         }
@@ -180,7 +191,11 @@ impl TaskOutcome {
         self.status = Status::Failed;
         self.broken = true;
         let message = broken.message.clone().unwrap_or_default();
-        for (name, value) in [(entry, message.as_str().into()), ("failed", Value::Bool(true)), ("msg", message.as_str().into())] {
+        for (name, value) in [
+            (entry, message.as_str().into()),
+            ("failed", Value::Bool(true)),
+            ("msg", message.as_str().into()),
+        ] {
             self.set_value(name, value);
         }
         (self.message, self.hint, self.problem) = (broken.message, broken.hint, broken.problem);
@@ -197,8 +212,8 @@ impl TaskOutcome {
         (self.message, self.hint, self.problem) = (broken.message, broken.hint, broken.problem);
     }
 
-    /// Converts an action's result to a task's outcome, adding `changed`, `failed`, `stdout_lines` and the like to the registered value.
-    /// `register` labels that value if it is wholly unknown.
+    /// Converts an action's result to a task's outcome, adding `changed`, `failed`, `stdout_lines`
+    /// and the like to the registered value. `register` labels that value if it is wholly unknown.
     pub(crate) fn of(performed: ActionResult, register: &str) -> TaskOutcome {
         let ActionResult {
             status,
@@ -222,7 +237,13 @@ impl TaskOutcome {
             return outcome;
         }
         if returns.contains_key(UNKNOWN_RESULT) {
-            return TaskOutcome { changed, changes, warnings, delegate, ..TaskOutcome::plain(status, Value::unknown(register)) };
+            return TaskOutcome {
+                changed,
+                changes,
+                warnings,
+                delegate,
+                ..TaskOutcome::plain(status, Value::unknown(register))
+            };
         }
         let quiet = returns.shift_remove(QUIET).is_some();
         let hidden = returns.shift_remove("_ansible_no_log").is_some_and(|value| value.truthy());
@@ -235,7 +256,9 @@ impl TaskOutcome {
                     returns.insert(lines.into(), split);
                 }
                 Some(Value::Secret(text)) if !returns.contains_key(lines) => {
-                    let split = Value::list(python_lines(&text.to_string()).into_iter().map(Value::str)).into_secret();
+                    let split =
+                        Value::list(python_lines(&text.to_string()).into_iter().map(Value::str))
+                            .into_secret();
                     returns.insert(lines.into(), split);
                 }
                 Some(Value::Unknown(what)) => {
@@ -301,7 +324,11 @@ impl TaskOutcome {
 
     /// Returns true if the result has no messages that could contain secrets.
     pub(crate) fn says_nothing(&self) -> bool {
-        self.message.is_none() && self.hint.is_none() && self.problem.is_none() && self.delegate.is_none() && self.warnings.is_empty()
+        self.message.is_none()
+            && self.hint.is_none()
+            && self.problem.is_none()
+            && self.delegate.is_none()
+            && self.warnings.is_empty()
     }
 
     /// Redacts secrets in all messages.
@@ -310,7 +337,8 @@ impl TaskOutcome {
         self.message = text(self.message);
         self.hint = text(self.hint);
         self.delegate = text(self.delegate);
-        self.problem = self.problem.map(|problem| Arc::new(cover.diagnostic(problem.as_ref().clone())));
+        self.problem =
+            self.problem.map(|problem| Arc::new(cover.diagnostic(problem.as_ref().clone())));
         self.warnings.iter_mut().for_each(|warning| *warning = cover.text(warning));
         for entry in ["msg", "exception"] {
             if let Some(Value::Str(said)) = self.value.get(entry).cloned() {
@@ -374,7 +402,8 @@ impl TaskOutcome {
 
     fn set_changed(&mut self, changed: Changed) {
         self.changed = changed;
-        if changed == Changed::No && self.changes.iter().all(protocol::change::Change::may_be_none) {
+        if changed == Changed::No && self.changes.iter().all(protocol::change::Change::may_be_none)
+        {
             self.unreport_changes();
         }
         self.set_value(
@@ -397,7 +426,10 @@ impl TaskOutcome {
     pub(crate) fn redacted_unreported(&self) -> impl Iterator<Item = Unreported> {
         self.unreported.iter().map(|Unreported { change, unknown }| {
             let change = Change::new(change.action, &change.kind, &change.name);
-            Unreported { change: if self.hidden { covered(&change, Value::into_secret) } else { change }, unknown: *unknown }
+            Unreported {
+                change: if self.hidden { covered(&change, Value::into_secret) } else { change },
+                unknown: *unknown,
+            }
         })
     }
 
@@ -441,10 +473,15 @@ impl TaskOutcome {
         if hidden {
             self.changes.iter().for_each(hidden_names::hide);
         }
-        let seen = |change: &Change| Change { brought_by: change.brought_by.as_deref().map(hidden_names::covered), ..change.clone() };
+        let seen = |change: &Change| Change {
+            brought_by: change.brought_by.as_deref().map(hidden_names::covered),
+            ..change.clone()
+        };
         let changed = || self.value.get("changed").cloned().unwrap_or(Value::Bool(false));
         let censored = || Value::map([("censored", Value::str(CENSORED)), ("changed", changed())]);
-        let changes = || self.changes.iter().map(|change| seen(&covered(change, |_| REDACTED.into()))).collect();
+        let changes = || {
+            self.changes.iter().map(|change| seen(&covered(change, |_| REDACTED.into()))).collect()
+        };
         TaskResult {
             status: self.status,
             changed: if self.earlier { Changed::No } else { self.changed },
@@ -476,7 +513,8 @@ impl TaskOutcome {
 fn covered(change: &Change, hide: fn(Value) -> Value) -> Change {
     let mut change = change.clone();
     for field in &mut change.fields {
-        (field.before, field.after) = (hide(std::mem::take(&mut field.before)), hide(std::mem::take(&mut field.after)));
+        (field.before, field.after) =
+            (hide(std::mem::take(&mut field.before)), hide(std::mem::take(&mut field.after)));
     }
     // A command's name is its whole command line.
     let is_path = change.name.starts_with('/') && !change.name.contains(char::is_whitespace);

@@ -53,9 +53,10 @@ fn prepare(run: &Run, used: &PlayUse, dir: &Path) -> Result<SelectedPlay> {
     let scope = bare.in_play(seed).shared();
     let pattern = pattern_text(run, &play.hosts, &scope)?;
     let name = match &play.name {
-        Some(node) => {
-            run.templates.value(node, &scope).map_or_else(|_| node.as_str().unwrap_or_default().to_string(), |v| v.redacted().to_string())
-        }
+        Some(node) => run.templates.value(node, &scope).map_or_else(
+            |_| node.as_str().unwrap_or_default().to_string(),
+            |v| v.redacted().to_string(),
+        ),
         None => pattern.clone(),
     };
     let mut hosts = select(run, &pattern, &play.hosts)?;
@@ -64,7 +65,11 @@ fn prepare(run: &Run, used: &PlayUse, dir: &Path) -> Result<SelectedPlay> {
 }
 
 /// Builds a play's graph without running it. Includes and handlers are single nodes.
-pub(crate) fn graph(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<(String, Dag), Vec<Diagnostic>> {
+pub(crate) fn graph(
+    run: &Arc<Run>,
+    used: &PlayUse,
+    dir: &Path,
+) -> Result<(String, Dag), Vec<Diagnostic>> {
     let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, used, dir)?;
     hosts.iter().try_for_each(|host| run.fleet.require_variables(host))?;
     let instance = instance(run, used, dir, name.clone(), vars, hosts.clone(), hosts)?;
@@ -78,17 +83,26 @@ pub(crate) fn graph(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<(Strin
 }
 
 /// Lists a play's hosts, tags and tasks, as far as they are known before it runs.
-pub(crate) fn listing(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<Listing, Vec<Diagnostic>> {
+pub(crate) fn listing(
+    run: &Arc<Run>,
+    used: &PlayUse,
+    dir: &Path,
+) -> Result<Listing, Vec<Diagnostic>> {
     let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, used, dir)?;
     let instance = instance(run, used, dir, name.clone(), vars, hosts.clone(), hosts.clone())?;
     let (_, steps) = compile(run, used, instance, Vec::new(), &scope)?;
-    let around = used.imports.iter().chain([&used.play.keywords]).flat_map(|keywords| &keywords.tags);
+    let around =
+        used.imports.iter().chain([&used.play.keywords]).flat_map(|keywords| &keywords.tags);
     let tags = around.filter_map(Node::as_str).flat_map(|t| t.split(','));
     let tags = tags.map(|t| t.trim().to_string()).collect();
     let tasks = steps.iter().filter_map(|step| {
         let task = step.task().filter(|_| step.module() != "setup")?;
         let own = task.name.as_ref().and_then(Node::as_str).unwrap_or(&task.action.module);
-        let name = step.context.role.as_ref().map_or_else(|| own.to_string(), |role| format!("{} : {own}", role.name));
+        let name = step
+            .context
+            .role
+            .as_ref()
+            .map_or_else(|| own.to_string(), |role| format!("{} : {own}", role.name));
         Some((name, step.context.tags.clone()))
     });
     Ok(Listing { name, hosts, tags, tasks: tasks.collect() })
@@ -105,27 +119,39 @@ pub(crate) async fn run(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<()
         return Ok(());
     }
     hosts.iter().for_each(|h| run.progress.enter_play(h));
-    hosts.iter().filter(|_| run.settings.project.is_some()).for_each(|host| run.ledger_use.note_play(host, &name));
+    hosts
+        .iter()
+        .filter(|_| run.settings.project.is_some())
+        .for_each(|host| run.ledger_use.note_play(host, &name));
     let is_active = |host: &String| run.progress.gone(host).is_none();
-    hosts.iter().filter(|host| is_active(host)).try_for_each(|host| run.fleet.require_variables(host))?;
+    hosts
+        .iter()
+        .filter(|host| is_active(host))
+        .try_for_each(|host| run.fleet.require_variables(host))?;
     // As in Ansible, hosts that failed in an earlier play keep their places in the batches.
     let batches = batches(run, used.play.serial.as_ref(), &hosts, &scope)?;
     let (of, most_failed) = (batches.len(), most_failed(run, used, &scope)?);
     let mut batches = batches.into_iter().enumerate();
     while let Some((number, hosts_of_batch)) = batches.next() {
         let size = hosts_of_batch.len();
-        let (hosts_of_batch, failed_earlier): (Vec<String>, Vec<String>) = hosts_of_batch.into_iter().partition(is_active);
+        let (hosts_of_batch, failed_earlier): (Vec<String>, Vec<String>) =
+            hosts_of_batch.into_iter().partition(is_active);
         if run.stopped() {
             hosts_of_batch.iter().for_each(|host| run.progress.leave_undone(host, || name.clone()));
             continue;
         }
-        let instance = instance(run, used, dir, name.clone(), vars.clone(), hosts.clone(), hosts_of_batch)?;
+        let instance =
+            instance(run, used, dir, name.clone(), vars.clone(), hosts.clone(), hosts_of_batch)?;
         let (batch, steps) = compile(run, used, instance, failed_earlier, &scope)?;
         run.observer.observe(&Event::PlayStarted {
             play: name.clone(),
             hosts: batch.instance.batch.clone(),
             free: batch.strategy == Strategy::Free,
-            checks: used.play.keywords.other("check_mode").map_or(!run.live, |node| run.says_yes(node, &scope)),
+            checks: used
+                .play
+                .keywords
+                .other("check_mode")
+                .map_or(!run.live, |node| run.says_yes(node, &scope)),
             wave: (of > 1).then_some(Wave { number: number + 1, of, most_failed }),
         });
         let (failed, ended) = walk_batch(run, batch, steps.clone()).await;
@@ -144,7 +170,11 @@ pub(crate) async fn run(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<()
 }
 
 /// Renders a play keyword. Returns `None` if it is absent, null or `omit`.
-pub(crate) fn keyword(run: &Run, node: Option<&Node>, scope: &Arc<dyn Scope>) -> Result<Option<Value>> {
+pub(crate) fn keyword(
+    run: &Run,
+    node: Option<&Node>,
+    scope: &Arc<dyn Scope>,
+) -> Result<Option<Value>> {
     let value = node.map(|n| run.templates.value(n, scope)).transpose()?;
     Ok(value.filter(|v| !matches!(v, Value::Null) && v.as_str() != Some(language::template::OMIT)))
 }
@@ -155,13 +185,17 @@ fn most_failed(run: &Run, used: &PlayUse, scope: &Arc<dyn Scope>) -> Result<Opti
     Ok(value.and_then(|value| f64::from_value(&value).ok()))
 }
 
-/// Walks the graph of one batch. Returns how many of its hosts failed, and whether the play has ended.
+/// Walks the graph of one batch. Returns how many of its hosts failed, and whether the play has
+/// ended.
 async fn walk_batch(run: &Arc<Run>, batch: Arc<Batch>, steps: Vec<Arc<Step>>) -> (usize, bool) {
     let steps = skip_to_start_task(run, steps);
     if !run.live {
         run.package_tasks.begin_batch(&batch.instance, &steps);
     }
-    let flush = steps.iter().rfind(|step| run.settings.prune.is_some() && matches!(step.kind, StepKind::Flush(None))).cloned();
+    let flush = steps
+        .iter()
+        .rfind(|step| run.settings.prune.is_some() && matches!(step.kind, StepKind::Flush(None)))
+        .cloned();
     walk_steps(run, &batch, steps, batch.hosts()).await;
     batch.settle(run).await;
     lock(&run.finished_batches).extend(flush.map(|flush| (batch.clone(), flush)));
@@ -169,7 +203,10 @@ async fn walk_batch(run: &Arc<Run>, batch: Arc<Batch>, steps: Vec<Arc<Step>>) ->
 }
 
 fn count_failed(run: &Run, hosts: &[String]) -> usize {
-    hosts.iter().filter(|host| run.progress.gone(host).is_some_and(|exit| exit != HostExit::Ended)).count()
+    hosts
+        .iter()
+        .filter(|host| run.progress.gone(host).is_some_and(|exit| exit != HostExit::Ended))
+        .count()
 }
 
 async fn walk_steps(run: &Arc<Run>, batch: &Arc<Batch>, steps: Steps, hosts: dag::Hosts) {
@@ -192,16 +229,35 @@ async fn walk_steps(run: &Arc<Run>, batch: &Arc<Batch>, steps: Steps, hosts: dag
 
 /// Runs the handlers of a finished batch. `notified` holds the handler names for each host, and
 /// `flush` is the batch's last step.
-pub(crate) async fn run_handlers(run: &Arc<Run>, batch: &Arc<Batch>, flush: &Arc<Step>, notified: &IndexMap<String, IndexSet<String>>) {
+pub(crate) async fn run_handlers(
+    run: &Arc<Run>,
+    batch: &Arc<Batch>,
+    flush: &Arc<Step>,
+    notified: &IndexMap<String, IndexSet<String>>,
+) {
     let hosts: Vec<String> = notified.keys().cloned().collect();
     let (play, free) = (batch.instance.name.clone(), batch.strategy == Strategy::Free);
-    run.observer.observe(&Event::PlayStarted { play, hosts: hosts.clone(), free, checks: !run.live, wave: None });
+    run.observer.observe(&Event::PlayStarted {
+        play,
+        hosts: hosts.clone(),
+        free,
+        checks: !run.live,
+        wave: None,
+    });
     for (host, names) in notified {
         run.progress.enter_play(host);
-        names.iter().for_each(|name| run.progress.notify(host, name, &batch.handlers_called(run, name), true));
+        names.iter().for_each(|name| {
+            run.progress.notify(host, name, &batch.handlers_called(run, name), true)
+        });
     }
     // A handler may notify one that is defined before it.
-    walk_steps(run, batch, vec![flush.clone(), flush.clone()], hosts.iter().map(|host| Arc::from(host.as_str())).collect()).await;
+    walk_steps(
+        run,
+        batch,
+        vec![flush.clone(), flush.clone()],
+        hosts.iter().map(|host| Arc::from(host.as_str())).collect(),
+    )
+    .await;
     for host in &hosts {
         batch.settle_host(run, host, true).await;
     }
@@ -223,7 +279,11 @@ fn compile(
     scope: &Arc<dyn Scope>,
 ) -> Result<(Arc<Batch>, Steps), Vec<Diagnostic>> {
     let play = &used.play;
-    let mut base = Context { dirs: vec![instance.dir.clone()], trail: used.number.to_string().into(), ..Context::default() };
+    let mut base = Context {
+        dirs: vec![instance.dir.clone()],
+        trail: used.number.to_string().into(),
+        ..Context::default()
+    };
     for around in &used.imports {
         base.when.extend(around.when.iter().cloned());
         for tag in around.tags.iter().filter_map(Node::as_str) {
@@ -234,7 +294,9 @@ fn compile(
     if !unfolded.problems.is_empty() {
         return Err(unfolded.problems);
     }
-    let strategy = keyword(run, play.strategy.as_ref(), scope)?.map(|v| v.to_string()).or_else(|| run.settings.strategy.clone());
+    let strategy = keyword(run, play.strategy.as_ref(), scope)?
+        .map(|v| v.to_string())
+        .or_else(|| run.settings.strategy.clone());
     let strategy = match strategy.as_deref().map(|s| s.rsplit('.').next().unwrap_or(s)) {
         None | Some("linear") => Strategy::Linear,
         Some("free" | "host_pinned") => Strategy::Free,
@@ -252,7 +314,12 @@ fn compile(
         value => flag(value),
     };
     let batch = Arc::new(Batch {
-        handlers: Mutex::new(HandlerTable::new(run.compiler.handlers(&run.fleet, &instance, &unfolded.handlers, 0)?)),
+        handlers: Mutex::new(HandlerTable::new(run.compiler.handlers(
+            &run.fleet,
+            &instance,
+            &unfolded.handlers,
+            0,
+        )?)),
         failed_earlier,
         requests: Mutex::default(),
         strategy,
@@ -274,13 +341,26 @@ fn skip_to_start_task(run: &Run, steps: Vec<Arc<Step>>) -> Vec<Arc<Step>> {
     let mut wanted = lock(&run.start_at);
     let Some(name) = wanted.as_ref() else { return steps };
     let is_named = |step: &Arc<Step>| {
-        let own = step.task().and_then(|task| task.name.as_ref()).and_then(Node::as_str).unwrap_or_default();
+        let own = step
+            .task()
+            .and_then(|task| task.name.as_ref())
+            .and_then(Node::as_str)
+            .unwrap_or_default();
         let full = step.context.role.as_ref().map(|role| format!("{} : {own}", role.name));
-        [Some(own.to_string()), full].into_iter().flatten().any(|text| text == *name || crate::inventory::is_like(&text, name))
+        [Some(own.to_string()), full]
+            .into_iter()
+            .flatten()
+            .any(|text| text == *name || crate::inventory::is_like(&text, name))
     };
     let Some(first) = steps.iter().position(is_named) else { return Vec::new() };
     *wanted = None;
-    let is_of_play = |step: &&Arc<Step>| step.context.role.is_none() && step.task().is_some_and(|task| task.own);
+    let is_of_play =
+        |step: &&Arc<Step>| step.context.role.is_none() && step.task().is_some_and(|task| task.own);
     let before = steps.iter().take_while(is_of_play).count();
-    steps.into_iter().enumerate().filter(|(number, _)| *number >= first || *number < before).map(|(_, step)| step).collect()
+    steps
+        .into_iter()
+        .enumerate()
+        .filter(|(number, _)| *number >= first || *number < before)
+        .map(|(_, step)| step)
+        .collect()
 }

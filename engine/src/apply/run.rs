@@ -237,7 +237,9 @@ impl Run {
     /// Shuts down the agents on all hosts.
     pub async fn close(&self) {
         let hosts = self.progress.counts();
-        let became = hosts.iter().any(|(host, ..)| self.remotes.ways(host).iter().any(|(_, user)| user.is_some()));
+        let became = hosts
+            .iter()
+            .any(|(host, ..)| self.remotes.ways(host).iter().any(|(_, user)| user.is_some()));
         self.became.store(became, Ordering::Relaxed);
         self.remotes.close().await;
     }
@@ -275,7 +277,10 @@ impl Run {
 
     /// Reloads the inventory and reapplies the additions made by tasks.
     pub(crate) fn refresh_inventory(&self) -> Result<()> {
-        let reading = crate::inventory::Reading { fresh: true, ..crate::vars::read(&self.fleet.inventory).reading.clone() };
+        let reading = crate::inventory::Reading {
+            fresh: true,
+            ..crate::vars::read(&self.fleet.inventory).reading.clone()
+        };
         let read = crate::inventory::Inventory::read_deferring(&self.inventory_sources, &reading);
         let mut inventory = read.map_err(|mut errors| Box::new(errors.swap_remove(0)))?;
         let grown = crate::vars::lock(&self.added_to_inventory);
@@ -291,7 +296,8 @@ impl Run {
         self.requests.fetch_add(1, Ordering::Relaxed)
     }
 
-    /// Returns which variables the inventory's variables refer to. It is cached until the inventory changes.
+    /// Returns which variables the inventory's variables refer to. It is cached until the inventory
+    /// changes.
     pub(crate) fn dependencies(&self) -> Arc<Dependencies> {
         let generation = self.fleet.generation();
         let mut known = crate::vars::lock(&self.dependencies);
@@ -305,7 +311,8 @@ impl Run {
 
     /// Returns a unique ID for a background job, in Ansible's format.
     pub(crate) fn job_name(&self) -> String {
-        let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
+        let now =
+            std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
         format!("j{}{:03}.{}", now.as_micros(), self.request_id() % 1000, std::process::id())
     }
 
@@ -315,7 +322,9 @@ impl Run {
 
     /// Returns true if a boolean keyword is known to be true.
     pub(crate) fn says_yes(&self, node: &Node, scope: &Arc<dyn Scope>) -> bool {
-        self.templates.value(node, scope).is_ok_and(|value| bool::from_value(&value).unwrap_or(false))
+        self.templates
+            .value(node, scope)
+            .is_ok_and(|value| bool::from_value(&value).unwrap_or(false))
     }
 
     /// Reports warnings about files that were read since the last call, such as duplicate keys.
@@ -333,22 +342,33 @@ impl Run {
 
 /// Sends a diagnostic to the observer as a warning event.
 pub(crate) fn tell(observer: &dyn Observer, warning: Diagnostic) {
-    observer.observe(&Event::Warning { text: warning.to_string(), problem: Some(Arc::new(warning)) });
+    observer
+        .observe(&Event::Warning { text: warning.to_string(), problem: Some(Arc::new(warning)) });
 }
 
 impl InventoryAddition {
-    /// Applies this `add_host` or `group_by` to an inventory. Returns true if it added something new.
+    /// Applies this `add_host` or `group_by` to an inventory. Returns true if it added something
+    /// new.
     pub(crate) fn put_into(&self, inventory: &mut crate::inventory::Inventory) -> bool {
         match self {
-            InventoryAddition::Host(name, groups, vars) => inventory.add_host(name, groups, vars.clone()),
-            InventoryAddition::Group(host, group, parents) => inventory.add_to_group(host, group, parents),
+            InventoryAddition::Host(name, groups, vars) => {
+                inventory.add_host(name, groups, vars.clone())
+            }
+            InventoryAddition::Group(host, group, parents) => {
+                inventory.add_to_group(host, group, parents)
+            }
         }
     }
 }
 
 /// Returns the variables of the imports and the play, lowest precedence first.
 pub(crate) fn variables_of(used: &PlayUse) -> Vars {
-    used.imports.iter().chain([&used.play.keywords]).rev().flat_map(|k| k.vars.iter().cloned()).collect()
+    used.imports
+        .iter()
+        .chain([&used.play.keywords])
+        .rev()
+        .flat_map(|k| k.vars.iter().cloned())
+        .collect()
 }
 
 impl Guard {

@@ -34,14 +34,21 @@ use std::time::{Duration, Instant};
 
 /// Runs a `meta: flush_handlers` task, which may have a condition. Returns true if handlers should
 /// run on `host` now.
-pub(crate) async fn flushes(run: &Arc<Run>, batch: &Arc<Batch>, step: &Arc<Step>, host: &Arc<str>) -> bool {
+pub(crate) async fn flushes(
+    run: &Arc<Run>,
+    batch: &Arc<Batch>,
+    step: &Arc<Step>,
+    host: &Arc<str>,
+) -> bool {
     let slot = run.queues.push(host, None, None, 1);
     let snapshot = slot.snapshot(false, false).await;
-    perform(run, batch, step, host, &slot, &snapshot).await.is_ok_and(|status| status == Some(Status::Ok))
+    perform(run, batch, step, host, &slot, &snapshot)
+        .await
+        .is_ok_and(|status| status == Some(Status::Ok))
 }
 
-/// Runs the task of a step on `host` and applies its result. Returns its status, `None` if nothing could run, or `RolledBack` if it was
-/// prepared speculatively and must run again.
+/// Runs the task of a step on `host` and applies its result. Returns its status, `None` if nothing
+/// could run, or `RolledBack` if it was prepared speculatively and must run again.
 pub(crate) async fn perform(
     run: &Arc<Run>,
     batch: &Arc<Batch>,
@@ -50,10 +57,17 @@ pub(crate) async fn perform(
     slot: &QueueSlot,
     snapshot: &Snapshot,
 ) -> Result<Option<Status>, RolledBack> {
-    let depends = run.fleet.prediction.as_ref().is_some_and(|prediction| prediction.is_dependent_task(&step.path, step.context.handler));
+    let depends =
+        run.fleet.prediction.as_ref().is_some_and(|prediction| {
+            prediction.is_dependent_task(&step.path, step.context.handler)
+        });
     let executed_before = run.fleet.executed_lookups();
-    let result = prediction::track(depends, perform_tracked(run, batch, step, host, slot, snapshot)).await;
-    if run.live && (!pipelining::reports_all_changes(run, step) || run.fleet.executed_lookups() != executed_before) {
+    let result =
+        prediction::track(depends, perform_tracked(run, batch, step, host, slot, snapshot)).await;
+    if run.live
+        && (!pipelining::reports_all_changes(run, step)
+            || run.fleet.executed_lookups() != executed_before)
+    {
         slot.note_change();
     }
     result
@@ -70,17 +84,23 @@ async fn perform_tracked(
     let Some(task) = step.task() else { return Ok(None) };
     let scope = scope_of(run, batch, step, host, snapshot);
     // `group_by` may have added the host to a group whose variables cannot be read.
-    let called = match run.fleet.require_variables(host).and_then(|()| module_called(run, task, &scope)) {
-        Ok(called) => called,
-        Err(_) if !slot.is_valid(snapshot) => return Err(RolledBack { depends_on_pending_hosts: snapshot.depends_on_pending_hosts() }),
-        Err(error) => {
-            run.reject(*error);
-            return Ok(None);
-        }
-    };
+    let called =
+        match run.fleet.require_variables(host).and_then(|()| module_called(run, task, &scope)) {
+            Ok(called) => called,
+            Err(_) if !slot.is_valid(snapshot) => {
+                return Err(RolledBack {
+                    depends_on_pending_hosts: snapshot.depends_on_pending_hosts(),
+                });
+            }
+            Err(error) => {
+                run.reject(*error);
+                return Ok(None);
+            }
+        };
     let task = called.as_ref().unwrap_or(task);
     let handler = if let StepKind::Handler(_, number) = step.kind { Some(number) } else { None };
-    let may_not_be_notified = handler.is_some_and(|number| !run.live && run.progress.is_unsure(host, number));
+    let may_not_be_notified =
+        handler.is_some_and(|number| !run.live && run.progress.is_unsure(host, number));
     let may_speculate = pipelining::may_speculate(run, step);
     let ctx = TaskContext {
         handler,
@@ -118,14 +138,19 @@ async fn perform_tracked(
     } else if run.fleet.prediction.is_some() && !outcome.changes.is_empty() {
         run.progress.note_change_in_blocks(host, &step.context.sections);
     }
-    let unchanged = run.live && outcome.changed == Changed::No && task.changed_when.is_some() && task.notify.is_some();
+    let unchanged = run.live
+        && outcome.changed == Changed::No
+        && task.changed_when.is_some()
+        && task.notify.is_some();
     let goes_on = apply_outcome(&ctx, step, outcome, run.progress.kept(host, started));
     run.end_task(host, goes_on, status == Status::Failed).await;
     run.progress.end(host);
     if unchanged {
         // The host recorded handlers as pending that turned out not to be notified.
         match ctx.notified(&ctx.scope) {
-            Ok(names) if task.looped.is_none() => batch.withdraw(run, host, names.into_iter().map(|(name, _)| name).collect()).await,
+            Ok(names) if task.looped.is_none() => {
+                batch.withdraw(run, host, names.into_iter().map(|(name, _)| name).collect()).await
+            }
             // The names may differ between items.
             _ => batch.settle_host(run, host, false).await,
         }
@@ -139,7 +164,10 @@ fn module_called(run: &Run, task: &Task, scope: &HostScope) -> Result<Option<Arc
     if !task.action.module.contains("{{") {
         return Ok(None);
     }
-    let node = Node::new(task.action.place.clone(), language::yaml::Data::Str(task.action.module.as_str().into()));
+    let node = Node::new(
+        task.action.place.clone(),
+        language::yaml::Data::Str(task.action.module.as_str().into()),
+    );
     let mut task = task.clone();
     task.action.module = run.templates.value(&node, &scope.shared())?.to_string();
     Ok(Some(Arc::new(task)))
@@ -147,11 +175,17 @@ fn module_called(run: &Run, task: &Task, scope: &HostScope) -> Result<Option<Arc
 
 /// Applies the result: registers it, stores facts, notifies handlers, propagates failures to the
 /// enclosing blocks, and reports it. Returns false if the task failed.
-fn apply_outcome(ctx: &TaskContext<'_>, step: &Step, mut outcome: TaskOutcome, elapsed: Duration) -> bool {
+fn apply_outcome(
+    ctx: &TaskContext<'_>,
+    step: &Step,
+    mut outcome: TaskOutcome,
+    elapsed: Duration,
+) -> bool {
     let run = ctx.run;
     let registered = ctx.registers(&mut outcome);
     if matches!(outcome.status, Status::Failed | Status::Unreachable) {
-        let keyword = if outcome.status == Status::Failed { "ignore_errors" } else { "ignore_unreachable" };
+        let keyword =
+            if outcome.status == Status::Failed { "ignore_errors" } else { "ignore_unreachable" };
         // A loop has already evaluated this for each item.
         match if outcome.looped { Ok(outcome.ignored) } else { ctx.flag(keyword) } {
             Ok(ignored) => outcome.ignored |= ignored,
@@ -162,7 +196,14 @@ fn apply_outcome(ctx: &TaskContext<'_>, step: &Step, mut outcome: TaskOutcome, e
     // All hosts get the result of a `run_once` task, including those that left the play and may be
     // in the next one.
     let once = ctx.batch.is_linear() && ctx.flag_or("run_once", false).unwrap_or(false);
-    let others = ctx.batch.instance.batch.iter().chain(&ctx.batch.failed_earlier).map(String::as_str).filter(|host| *host != ctx.host);
+    let others = ctx
+        .batch
+        .instance
+        .batch
+        .iter()
+        .chain(&ctx.batch.failed_earlier)
+        .map(String::as_str)
+        .filter(|host| *host != ctx.host);
     let others = others.filter(|host| run.progress.gone(host) != Some(HostExit::Unreachable));
     for host in std::iter::once(ctx.host).chain(once.then_some(others).into_iter().flatten()) {
         for (name, value) in &registered {
@@ -180,7 +221,8 @@ fn apply_outcome(ctx: &TaskContext<'_>, step: &Step, mut outcome: TaskOutcome, e
             run.fleet.add_uncertain(owner, names.clone(), whence.clone());
         }
     }
-    let has_run = !matches!(outcome.status, Status::Skipped | Status::Unreachable) && step.module() != "meta";
+    let has_run =
+        !matches!(outcome.status, Status::Skipped | Status::Unreachable) && step.module() != "meta";
     if let Some(role) = ctx.inherited.role.as_ref().filter(|_| has_run) {
         run.progress.ran_role(ctx.host, role);
     }
@@ -193,8 +235,10 @@ fn apply_outcome(ctx: &TaskContext<'_>, step: &Step, mut outcome: TaskOutcome, e
             (None, None) => ctx.notified(&ctx.scope),
         };
         // The change may already have happened by apply time, but it is planned like any other.
-        let is_planned = outcome.changes.iter().any(|change| !change.is_sure() && !change.may_find_nothing());
-        let sure = outcome.changed == Changed::Yes || is_planned || unknown::surely_runs(ctx, &outcome);
+        let is_planned =
+            outcome.changes.iter().any(|change| !change.is_sure() && !change.may_find_nothing());
+        let sure =
+            outcome.changed == Changed::Yes || is_planned || unknown::surely_runs(ctx, &outcome);
         match names.map(|names| handlers::notify(ctx, names, sure)) {
             // An error in the playbook ends the run and cannot be rescued.
             Ok(Err(error)) => run.reject(*error),
@@ -206,7 +250,8 @@ fn apply_outcome(ctx: &TaskContext<'_>, step: &Step, mut outcome: TaskOutcome, e
     let mut result = outcome.report(elapsed, None);
     // The plan guard has already checked the changes.
     let sealer = run.settings.sealer.as_ref().filter(|_| run.held_to.get().is_none());
-    result.seals = sealer.map(|sealer| sealer.seals(&outcome.changes, outcome.hidden)).unwrap_or_default();
+    result.seals =
+        sealer.map(|sealer| sealer.seals(&outcome.changes, outcome.hidden)).unwrap_or_default();
     ctx.report_unreported(&outcome);
     if outcome.is_failure() {
         result.rescued = failure::fail(ctx, step, &outcome, once || step.is_for_all());
@@ -215,16 +260,25 @@ fn apply_outcome(ctx: &TaskContext<'_>, step: &Step, mut outcome: TaskOutcome, e
         // As in Ansible, `meta` is not reported or counted unless it fails.
         if result.status == Status::Ok {
             let text = result.message.clone().unwrap_or_default();
-            run.observer.observe(&Event::Meta { task: ctx.name.clone(), host: ctx.host.to_string(), text });
+            run.observer.observe(&Event::Meta {
+                task: ctx.name.clone(),
+                host: ctx.host.to_string(),
+                text,
+            });
             return true;
         }
-        run.observer.observe(&Event::TaskStarted { task: ctx.name.clone(), host: ctx.host.to_string() });
+        run.observer
+            .observe(&Event::TaskStarted { task: ctx.name.clone(), host: ctx.host.to_string() });
     }
     if step.module() != "meta" || result.is_failure() {
         statistics::count(run, ctx.host, short_name(&ctx.task.action.module), &result);
     }
     let goes_on = !result.is_failure();
-    run.observer.observe(&Event::TaskDone { task: ctx.name.clone(), host: ctx.host.to_string(), result: Arc::new(result) });
+    run.observer.observe(&Event::TaskDone {
+        task: ctx.name.clone(),
+        host: ctx.host.to_string(),
+        result: Arc::new(result),
+    });
     goes_on
 }
 
@@ -249,10 +303,12 @@ impl TaskContext<'_> {
         TaskOutcome { hidden: outcome.hidden || scope.hidden, ..outcome }
     }
 
-    /// Runs the task once, subject to its `when`, and redacts secrets in the outcome's messages. An unknown outcome counts as unchanged if
-    /// the task is read-only or not selected by `--target`.
+    /// Runs the task once, subject to its `when`, and redacts secrets in the outcome's messages. An
+    /// unknown outcome counts as unchanged if the task is read-only or not selected by `--target`.
     async fn done(&self, scope: &HostScope) -> TaskOutcome {
-        if let Some(error) = crate::graph::check::late_flags(self.task).or_else(|| empty_delegate(self, scope)) {
+        if let Some(error) =
+            crate::graph::check::late_flags(self.task).or_else(|| empty_delegate(self, scope))
+        {
             return TaskOutcome::broken(&error);
         }
         let mut outcome = self.fail_if_out_of_reach(self.run_if_condition_holds(scope).await);
@@ -284,7 +340,12 @@ impl TaskContext<'_> {
             return;
         }
         for Unreported { change, unknown } in outcome.redacted_unreported() {
-            self.run.observer.notice(&Notice::Unreported { task: self.name.clone(), host: self.host.to_owned(), change, unknown });
+            self.run.observer.notice(&Notice::Unreported {
+                task: self.name.clone(),
+                host: self.host.to_owned(),
+                change,
+                unknown,
+            });
         }
     }
 
@@ -319,23 +380,36 @@ impl TaskContext<'_> {
         let is_meta = short_name(&self.task.action.module) == "meta";
         match self.holds(&self.inherited.when, &self.seeing_earlier_items(scope)) {
             Ok((Condition::True, _)) if self.may_not_be_notified => {
-                return self.may_run(scope, "runs only if a task that notifies it changes something".into()).await;
+                return self
+                    .may_run(scope, "runs only if a task that notifies it changes something".into())
+                    .await;
             }
             Ok((Condition::True, _)) => {}
             Ok((Condition::False, _)) if is_meta => {
                 if let Some(returns) = action::meta::skipped(self) {
-                    return TaskOutcome::of(ActionResult { status: Status::Skipped, ..ActionResult::ok(returns) }, self.register_name());
+                    return TaskOutcome::of(
+                        ActionResult { status: Status::Skipped, ..ActionResult::ok(returns) },
+                        self.register_name(),
+                    );
                 }
-                let warning = Diagnostic::input("this kind of `meta` knows no condition: it runs whatever `when` says");
+                let warning = Diagnostic::input(
+                    "this kind of `meta` knows no condition: it runs whatever `when` says",
+                );
                 self.run.warn(warning.at(&self.task.place));
             }
             // The loop records which items it skipped.
-            Ok((Condition::False, condition)) if self.task.looped.is_some() => return TaskOutcome::skipped(condition),
+            Ok((Condition::False, condition)) if self.task.looped.is_some() => {
+                return TaskOutcome::skipped(condition);
+            }
             Ok((Condition::False, condition)) => return self.skipped_by_condition(condition),
             Ok((Condition::Unknown(what), _)) => {
-                return self.may_run(scope, format!("may run: its condition depends on {what}")).await;
+                return self
+                    .may_run(scope, format!("may run: its condition depends on {what}"))
+                    .await;
             }
-            Err(error) => return TaskOutcome::broken(&error.said_while("A 'when' expression failed")),
+            Err(error) => {
+                return TaskOutcome::broken(&error.said_while("A 'when' expression failed"));
+            }
         }
         self.tries(scope).await.unwrap_or_else(|error| TaskOutcome::broken(&error))
     }

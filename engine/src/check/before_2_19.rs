@@ -2,8 +2,8 @@
 //! `conditions`.
 
 use crate::playbook::composed_templates::{
-    DIFF_ON_REQUEST, DIFF_ON_REQUEST_HINT, EMPTY_IS_NULL, EMPTY_IS_NULL_HINT, STRING_STAYS, STRING_STAYS_HINT, diff_readers, is_composed,
-    lone_variable,
+    DIFF_ON_REQUEST, DIFF_ON_REQUEST_HINT, EMPTY_IS_NULL, EMPTY_IS_NULL_HINT, STRING_STAYS,
+    STRING_STAYS_HINT, diff_readers, is_composed, lone_variable,
 };
 use crate::playbook::{Task, Vars, short_name};
 use language::diagnostic::Diagnostic;
@@ -42,10 +42,17 @@ impl ChangedMeanings {
     pub(super) fn add_task(&mut self, task: &Task) {
         match short_name(&task.action.module) {
             "set_fact" => self.add_variables(&task.action.args),
-            "file" if task.keywords.other("diff").is_none() => self.results_without_diff.extend(task.register.clone()),
+            "file" if task.keywords.other("diff").is_none() => {
+                self.results_without_diff.extend(task.register.clone())
+            }
             _ => {}
         }
-        self.loops.extend(task.looped.iter().map(|looped| looped.items.clone()).filter(|items| items.as_str().is_some()));
+        self.loops.extend(
+            task.looped
+                .iter()
+                .map(|looped| looped.items.clone())
+                .filter(|items| items.as_str().is_some()),
+        );
     }
 
     /// Returns the warnings, given all templates and expressions of the project.
@@ -61,26 +68,34 @@ impl ChangedMeanings {
             let template = node.as_str().unwrap_or_default();
             match lone_variable(template).filter(|name| self.spelled.contains_key(*name)) {
                 Some(name) => warnings.push(stays_string(&format!("`{name}`"), node.place())),
-                None if is_composed(template) && looks_like_collection(template) => warnings.push(stays_string("this", node.place())),
+                None if is_composed(template) && looks_like_collection(template) => {
+                    warnings.push(stays_string("this", node.place()))
+                }
                 None => {}
             }
         }
         for (text, place) in texts {
-            for (name, definition) in
-                self.spelled.iter().filter(|(name, _)| uses(text, name).any(|(before, after)| needs_collection(before, after)))
-            {
-                warnings.push(stays_string(&format!("`{name}`"), place).note(format!("it is defined at {definition}")));
+            for (name, definition) in self.spelled.iter().filter(|(name, _)| {
+                uses(text, name).any(|(before, after)| needs_collection(before, after))
+            }) {
+                warnings.push(
+                    stays_string(&format!("`{name}`"), place)
+                        .note(format!("it is defined at {definition}")),
+                );
             }
-            for name in self
-                .may_be_null
-                .iter()
-                .filter(|name| uses(text, name).any(|(_, after)| matches!(next_filter(after), Some("length" | "count"))))
-            {
-                let warning = Diagnostic::input(format!("`{name}` may be null, which has no length")).at(place);
+            for name in self.may_be_null.iter().filter(|name| {
+                uses(text, name)
+                    .any(|(_, after)| matches!(next_filter(after), Some("length" | "count")))
+            }) {
+                let warning =
+                    Diagnostic::input(format!("`{name}` may be null, which has no length"))
+                        .at(place);
                 warnings.push(warning.note(EMPTY_IS_NULL).hint(EMPTY_IS_NULL_HINT));
             }
-            for name in diff_readers(text).filter(|name| self.results_without_diff.contains(*name)) {
-                let warning = Diagnostic::input(format!("the result `{name}` has no `diff`")).at(place);
+            for name in diff_readers(text).filter(|name| self.results_without_diff.contains(*name))
+            {
+                let warning =
+                    Diagnostic::input(format!("the result `{name}` has no `diff`")).at(place);
                 warnings.push(warning.note(DIFF_ON_REQUEST).hint(DIFF_ON_REQUEST_HINT));
             }
         }
@@ -90,42 +105,64 @@ impl ChangedMeanings {
 
 /// Returns the parts of a template outside its `{% … %}` statements.
 pub(super) fn between_statements(template: &str) -> impl Iterator<Item = &str> {
-    template.split("{%").map(|piece| piece.split_once("%}").map_or(piece, |(_, after)| after).trim()).filter(|piece| !piece.is_empty())
+    template
+        .split("{%")
+        .map(|piece| piece.split_once("%}").map_or(piece, |(_, after)| after).trim())
+        .filter(|piece| !piece.is_empty())
 }
 
 fn looks_like_collection(template: &str) -> bool {
     let printed: Vec<&str> = between_statements(template).collect();
     let (Some(first), Some(last)) = (printed.first(), printed.last()) else { return false };
-    let opens_dictionary = first.starts_with('{') && !first.starts_with("{{") && !first.starts_with("{#");
+    let opens_dictionary =
+        first.starts_with('{') && !first.starts_with("{{") && !first.starts_with("{#");
     first.starts_with('[') && last.ends_with(']') || opens_dictionary && last.ends_with('}')
 }
 
 /// Returns true if a template is one `for` or `if` statement without an `else`.
 fn may_print_nothing(template: &str) -> bool {
-    let keywords: Vec<&str> =
-        template.split("{%").skip(1).filter_map(|statement| statement.trim_start_matches(['-', '+']).split_whitespace().next()).collect();
+    let keywords: Vec<&str> = template
+        .split("{%")
+        .skip(1)
+        .filter_map(|statement| statement.trim_start_matches(['-', '+']).split_whitespace().next())
+        .collect();
     let is_one_statement = template.starts_with("{%") && template.trim_end().ends_with("%}");
-    is_one_statement && matches!(keywords[..], ["for", .., "endfor"] | ["if", .., "endif"]) && !keywords.contains(&"else")
+    is_one_statement
+        && matches!(keywords[..], ["for", .., "endfor"] | ["if", .., "endif"])
+        && !keywords.contains(&"else")
 }
 
 /// Returns the text before and after each use of the variable `name`.
 fn uses<'t>(text: &'t str, name: &'t str) -> impl Iterator<Item = (&'t str, &'t str)> {
     let is_word = |c: char| c.is_alphanumeric() || c == '_';
-    let around = text.match_indices(name).map(move |(at, _)| (&text[..at], &text[at + name.len()..]));
-    around.filter(move |(before, after)| !before.ends_with(|c| is_word(c) || "./'\"-".contains(c)) && !after.starts_with(is_word))
+    let around =
+        text.match_indices(name).map(move |(at, _)| (&text[..at], &text[at + name.len()..]));
+    around.filter(move |(before, after)| {
+        !before.ends_with(|c| is_word(c) || "./'\"-".contains(c)) && !after.starts_with(is_word)
+    })
 }
 
 fn next_filter(after: &str) -> Option<&str> {
-    after.trim_start().strip_prefix('|')?.trim_start().split(|c: char| !c.is_alphanumeric() && c != '_').next()
+    after
+        .trim_start()
+        .strip_prefix('|')?
+        .trim_start()
+        .split(|c: char| !c.is_alphanumeric() && c != '_')
+        .next()
 }
 
 fn needs_collection(before: &str, after: &str) -> bool {
-    let is_iterated = before.trim_end().ends_with(" in") && after.trim_start().trim_start_matches('-').starts_with("%}");
-    let member =
-        after.strip_prefix('.').map(|rest| rest.split_at(rest.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(rest.len())));
+    let is_iterated = before.trim_end().ends_with(" in")
+        && after.trim_start().trim_start_matches('-').starts_with("%}");
+    let member = after.strip_prefix('.').map(|rest| {
+        rest.split_at(rest.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(rest.len()))
+    });
     // Any other method is a string method.
-    let is_member = member
-        .is_some_and(|(name, rest)| !name.is_empty() && (!rest.starts_with('(') || matches!(name, "items" | "keys" | "values" | "get")));
-    let is_filtered = next_filter(after).is_some_and(|filter| COLLECTION_FILTERS.split_whitespace().any(|known| known == filter));
+    let is_member = member.is_some_and(|(name, rest)| {
+        !name.is_empty()
+            && (!rest.starts_with('(') || matches!(name, "items" | "keys" | "values" | "get"))
+    });
+    let is_filtered = next_filter(after)
+        .is_some_and(|filter| COLLECTION_FILTERS.split_whitespace().any(|known| known == filter));
     is_iterated || is_member || is_filtered || after.starts_with("['") || after.starts_with("[\"")
 }

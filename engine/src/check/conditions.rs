@@ -30,7 +30,12 @@ fn kind_of(value: &Node) -> Option<Kind> {
         Data::List(_) => Some(Kind::List),
         Data::Map(_) => Some(Kind::Dictionary),
         // `{% if … %}True{% else %}False{% endif %}`
-        Data::Str(text) if text.contains("{% else") && super::before_2_19::between_statements(text).all(is_word) => Some(Kind::Word),
+        Data::Str(text)
+            if text.contains("{% else")
+                && super::before_2_19::between_statements(text).all(is_word) =>
+        {
+            Some(Kind::Word)
+        }
         Data::Str(text) if text.contains("{{") || text.contains("{%") => None,
         Data::Str(text) if is_word(text) => Some(Kind::Word),
         Data::Str(_) | Data::Exact(_) => Some(Kind::Text),
@@ -47,7 +52,9 @@ impl Conditions {
     /// Records the types of these variables' literal values, except for nulls.
     pub(super) fn learn(&mut self, vars: &Vars) {
         // A null default does not indicate the type of the eventual value.
-        vars.iter().filter(|(_, value)| !value.is_null()).for_each(|(name, value)| self.learn_one(name, kind_of(value)));
+        vars.iter()
+            .filter(|(_, value)| !value.is_null())
+            .for_each(|(name, value)| self.learn_one(name, kind_of(value)));
     }
 
     /// Marks a variable's type as unknown because its value is set at run time.
@@ -63,10 +70,15 @@ impl Conditions {
 
     /// Records the types of host and group variables.
     pub(super) fn learn_inventory(&mut self, inventory: &Inventory) {
-        let hosts = inventory.hosts.values().flat_map(|host| host.vars.iter().chain(host.files.iter()));
-        let groups = inventory.groups.values().flat_map(|group| group.vars.iter().chain(group.files.iter()));
+        let hosts =
+            inventory.hosts.values().flat_map(|host| host.vars.iter().chain(host.files.iter()));
+        let groups =
+            inventory.groups.values().flat_map(|group| group.vars.iter().chain(group.files.iter()));
         for (name, var) in hosts.chain(groups) {
-            self.learn_one(name, if let crate::inventory::Var::Source(node) = var { kind_of(node) } else { None });
+            self.learn_one(
+                name,
+                if let crate::inventory::Var::Source(node) = var { kind_of(node) } else { None },
+            );
         }
     }
 
@@ -76,10 +88,20 @@ impl Conditions {
         let kind = |name: &str| self.kinds.get(name).copied().flatten();
         let found = self.conditions.iter().filter_map(|node| {
             let refused = templates.no_truth_value(node.as_str()?, &kind)?;
-            let what = format!("a condition must be true or false, and `{}` is {}", refused.part, refused.kind.with_article());
-            let error = Diagnostic::input(what).at(node.place()).hint(format!("write `{}`", refused.mended));
+            let what = format!(
+                "a condition must be true or false, and `{}` is {}",
+                refused.part,
+                refused.kind.with_article()
+            );
+            let error = Diagnostic::input(what)
+                .at(node.place())
+                .hint(format!("write `{}`", refused.mended));
             let weight = if refused.always { Severity::Error } else { Severity::Warning };
-            Some(Finding { weight, diagnostic: error.note("ansible-core refuses it since 2.19, when it comes to the task") })
+            Some(Finding {
+                weight,
+                diagnostic: error
+                    .note("ansible-core refuses it since 2.19, when it comes to the task"),
+            })
         });
         found.collect()
     }

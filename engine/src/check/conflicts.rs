@@ -21,26 +21,48 @@ impl Walk<'_> {
     /// are skipped because they may target different hosts.
     pub(super) fn contest(&mut self, task: &Task, ground: &SearchPath, stage: &mut PlayScope) {
         let word = |name: &str| argument(task, name).and_then(Node::as_str);
-        let says = |name: &str, usual: bool| argument(task, name).map_or(usual, |node| bool::from_value(&node.raw()).unwrap_or(usual));
+        let says = |name: &str, usual: bool| {
+            argument(task, name)
+                .map_or(usual, |node| bool::from_value(&node.raw()).unwrap_or(usual))
+        };
         let module = short_name(&task.action.module);
-        if ground.conditional || task.looped.is_some() || task.keywords.other("delegate_to").is_some() {
+        if ground.conditional
+            || task.looped.is_some()
+            || task.keywords.other("delegate_to").is_some()
+        {
             return;
         }
         match module {
             "copy" | "template" if says("force", true) => {
-                let (Some(path), Some(text)) = (word("dest"), written(task, module, ground, stage)) else { return };
-                let task = format!("{module} ({}:{})", task.place.source.path().display(), task.place.line);
+                let (Some(path), Some(text)) = (word("dest"), written(task, module, ground, stage))
+                else {
+                    return;
+                };
+                let task = format!(
+                    "{module} ({}:{})",
+                    task.place.source.path().display(),
+                    task.place.line
+                );
                 stage.written.retain(|other| other.path != path);
                 stage.written.push(WrittenFile { path: path.to_owned(), text, task });
             }
             "lineinfile" | "blockinfile" if word("state") != Some("absent") => {
-                let Some((path, added)) = word("path").or(word("dest")).zip(word("line").or(word("block"))) else { return };
-                let Some(written) = stage.written.iter().find(|written| written.path == path && !written.text.contains(added.trim_end()))
+                let Some((path, added)) =
+                    word("path").or(word("dest")).zip(word("line").or(word("block")))
                 else {
                     return;
                 };
-                let warning = Diagnostic::input(format!("this and {} undo each other: {path} changes at every apply", written.task));
-                let hint = "let one task write the whole file: put into its text what this one adds";
+                let Some(written) = stage.written.iter().find(|written| {
+                    written.path == path && !written.text.contains(added.trim_end())
+                }) else {
+                    return;
+                };
+                let warning = Diagnostic::input(format!(
+                    "this and {} undo each other: {path} changes at every apply",
+                    written.task
+                ));
+                let hint =
+                    "let one task write the whole file: put into its text what this one adds";
                 self.warning(warning.at(&task.place).hint(hint));
             }
             _ => {}
@@ -55,6 +77,9 @@ fn written(task: &Task, module: &str, ground: &SearchPath, stage: &PlayScope) ->
     }
     let name = argument(task, "src")?.as_str()?;
     let kind = if module == "copy" { "files" } else { "templates" };
-    let path = folders(ground, stage, kind).into_iter().map(|folder| folder.join(name)).find(|path| path.is_file())?;
+    let path = folders(ground, stage, kind)
+        .into_iter()
+        .map(|folder| folder.join(name))
+        .find(|path| path.is_file())?;
     Source::read(&path).ok().map(|source| source.text().to_owned())
 }

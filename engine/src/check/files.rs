@@ -10,7 +10,8 @@ use language::yaml::{Data, Node};
 use std::path::{Path, PathBuf};
 
 /// Lookups that fail if their file is missing, and the directory that each searches.
-const FILE_LOOKUPS: [(&str, &str); 3] = [("file", "files"), ("unvault", "files"), ("template", "templates")];
+const FILE_LOOKUPS: [(&str, &str); 3] =
+    [("file", "files"), ("unvault", "files"), ("template", "templates")];
 
 /// Arguments that name what a task writes, or a command that may write it.
 const OUTPUT_ARGUMENTS: [&str; 5] = ["dest", "path", "cmd", "creates", "chdir"];
@@ -29,21 +30,45 @@ pub(super) struct FileUse<'a> {
 impl Walk<'_> {
     /// Resolves a file name and reports the files that are missing. Returns the existing files if
     /// every possible value of the name is known.
-    pub(super) fn find_files(&mut self, used: &FileUse<'_>, ground: &SearchPath, stage: &PlayScope) -> Option<Vec<PathBuf>> {
+    pub(super) fn find_files(
+        &mut self,
+        used: &FileUse<'_>,
+        ground: &SearchPath,
+        stage: &PlayScope,
+    ) -> Option<Vec<PathBuf>> {
         let resolved = self.resolve(used.written, used.task, ground, stage);
-        let found = resolved.names.iter().filter_map(|name| self.find_file(name.trim(), used, ground, stage)).collect();
+        let found = resolved
+            .names
+            .iter()
+            .filter_map(|name| self.find_file(name.trim(), used, ground, stage))
+            .collect();
         resolved.is_complete.then_some(found)
     }
 
-    pub(super) fn find_file(&mut self, name: &str, used: &FileUse<'_>, ground: &SearchPath, stage: &PlayScope) -> Option<PathBuf> {
+    pub(super) fn find_file(
+        &mut self,
+        name: &str,
+        used: &FileUse<'_>,
+        ground: &SearchPath,
+        stage: &PlayScope,
+    ) -> Option<PathBuf> {
         if name.is_empty() || name.contains("://") {
             return None;
         }
         let dirs = folders(ground, stage, used.kind);
         let found = dirs.iter().map(|dir| dir.join(name)).find(|path| path.exists());
-        if found.is_none() && is_in_project(name, ground, stage) && !self.may_be_created(name, stage) {
+        if found.is_none()
+            && is_in_project(name, ground, stage)
+            && !self.may_be_created(name, stage)
+        {
             let shown = Node::new(used.written.place().clone(), Data::Str(name.into()));
-            self.report_missing(missing(used.what, &shown, &dirs), used.written, used.task, ground, stage);
+            self.report_missing(
+                missing(used.what, &shown, &dirs),
+                used.written,
+                used.task,
+                ground,
+                stage,
+            );
         }
         found
     }
@@ -60,10 +85,14 @@ impl Walk<'_> {
         let mut read = self.variables_read(written, false);
         read.extend(self.definitions_used_by(written, ground, stage).into_keys());
         let is_condition_on_name = |condition: &Node| {
-            let tests_file =
-                strings(condition).iter().filter_map(|text| text.as_str()).any(|text| text.contains("exists") || text.contains("is file"));
+            let tests_file = strings(condition)
+                .iter()
+                .filter_map(|text| text.as_str())
+                .any(|text| text.contains("exists") || text.contains("is file"));
             let variables = self.variables_read(condition, true);
-            tests_file || !variables.is_disjoint(&read) || task.is_some_and(|task| variables.contains(loop_variable(task)))
+            tests_file
+                || !variables.is_disjoint(&read)
+                || task.is_some_and(|task| variables.contains(loop_variable(task)))
         };
         if ground.tolerates_failure
             || task.is_some_and(|task| task.failed_when.is_some())
@@ -89,26 +118,45 @@ impl Walk<'_> {
             && let Some(kind) = looped.lookup.as_deref().and_then(lookup_directory)
         {
             for written in looped.items.as_list().unwrap_or(std::slice::from_ref(&looped.items)) {
-                self.find_files(&FileUse { what: "file", kind, written, task: None }, ground, stage);
+                self.find_files(
+                    &FileUse { what: "file", kind, written, task: None },
+                    ground,
+                    stage,
+                );
             }
         }
         let arguments = task.action.args.iter().map(|(_, node)| node).chain(&task.action.free_form);
-        let mut nodes: Vec<Node> = arguments.chain(task.looped.iter().map(|looped| &looped.items)).cloned().collect();
+        let mut nodes: Vec<Node> =
+            arguments.chain(task.looped.iter().map(|looped| &looped.items)).cloned().collect();
         // Variables are rendered lazily, so a lookup is only certain to run if a string variable is
         // used unconditionally.
         let mut next = 0;
         while let Some(node) = nodes.get(next).cloned() {
             next += 1;
-            for text in strings(&node).into_iter().filter(|text| text.as_str().is_some_and(is_unconditional)) {
+            for text in strings(&node)
+                .into_iter()
+                .filter(|text| text.as_str().is_some_and(is_unconditional))
+            {
                 let definitions = self.definitions_used_by(text, ground, stage);
-                for definition in self.variables_read(text, false).iter().filter_map(|name| definitions.get(name)) {
-                    if definition.as_str().is_some() && !nodes.iter().any(|seen| seen.is(definition)) {
+                for definition in
+                    self.variables_read(text, false).iter().filter_map(|name| definitions.get(name))
+                {
+                    if definition.as_str().is_some()
+                        && !nodes.iter().any(|seen| seen.is(definition))
+                    {
                         nodes.push(definition.clone());
                     }
                 }
                 for (kind, term) in file_lookups(text.as_str().unwrap_or_default()) {
-                    let written = Node::new(text.place().clone(), Data::Str(format!("{{{{ {term} }}}}").into()));
-                    self.find_files(&FileUse { what: "file", kind, written: &written, task: Some(task) }, ground, stage);
+                    let written = Node::new(
+                        text.place().clone(),
+                        Data::Str(format!("{{{{ {term} }}}}").into()),
+                    );
+                    self.find_files(
+                        &FileUse { what: "file", kind, written: &written, task: Some(task) },
+                        ground,
+                        stage,
+                    );
                 }
             }
         }
@@ -117,12 +165,25 @@ impl Walk<'_> {
     /// Records which controller files a task may create for later tasks, in any play.
     pub(super) fn note_outputs(&mut self, task: &Task, ground: &SearchPath, stage: &PlayScope) {
         let module = short_name(&task.action.module);
-        if !(ground.is_on_controller || task.action.local || matches!(module, "fetch" | "synchronize")) {
+        if !(ground.is_on_controller
+            || task.action.local
+            || matches!(module, "fetch" | "synchronize"))
+        {
             return;
         }
         // These modules can create files that are not named in their arguments.
-        self.has_unknown_effects |=
-            matches!(module, "command" | "shell" | "script" | "raw" | "make" | "git" | "unarchive" | "fetch" | "synchronize");
+        self.has_unknown_effects |= matches!(
+            module,
+            "command"
+                | "shell"
+                | "script"
+                | "raw"
+                | "make"
+                | "git"
+                | "unarchive"
+                | "fetch"
+                | "synchronize"
+        );
         for node in OUTPUT_ARGUMENTS.iter().filter_map(|name| argument(task, name)) {
             let resolved = self.resolve(node, Some(task), ground, stage);
             self.has_unknown_effects |= !resolved.is_complete;
@@ -138,19 +199,29 @@ impl Walk<'_> {
 
 /// Returns true if these keywords, or the `hosts` of a play, may make tasks run on the controller.
 pub(super) fn runs_on_controller(keywords: &Keywords, hosts: Option<&Node>) -> bool {
-    let is_local = |node: &Node| ["local", "127.0.0.1"].iter().any(|name| node.raw().to_string().contains(name));
-    ["delegate_to", "connection"].iter().filter_map(|name| keywords.other(name)).chain(hosts).any(is_local)
+    let is_local = |node: &Node| {
+        ["local", "127.0.0.1"].iter().any(|name| node.raw().to_string().contains(name))
+    };
+    ["delegate_to", "connection"]
+        .iter()
+        .filter_map(|name| keywords.other(name))
+        .chain(hosts)
+        .any(is_local)
 }
 
 /// Files outside the project may exist only on the machine that runs the playbook.
 fn is_in_project(name: &str, ground: &SearchPath, stage: &PlayScope) -> bool {
     let path = Path::new(name);
     let mut roots = ground.role.iter().map(|role| &role.path).chain([&stage.dir]);
-    !name.starts_with('~') && (path.is_relative() || roots.any(|root| path.starts_with(absolute(root))))
+    !name.starts_with('~')
+        && (path.is_relative() || roots.any(|root| path.starts_with(absolute(root))))
 }
 
 fn lookup_directory(lookup: &str) -> Option<&'static str> {
-    FILE_LOOKUPS.iter().find(|(name, _)| *name == lookup.trim_start_matches("ansible.builtin.")).map(|(_, kind)| *kind)
+    FILE_LOOKUPS
+        .iter()
+        .find(|(name, _)| *name == lookup.trim_start_matches("ansible.builtin."))
+        .map(|(_, kind)| *kind)
 }
 
 /// Returns true if a template always evaluates all of its parts and propagates their errors.
@@ -161,17 +232,27 @@ fn is_unconditional(template: &str) -> bool {
         && !words.any(|word| matches!(word, "if" | "or" | "and" | "errors" | "default" | "ternary"))
 }
 
-/// Returns the search directory and the expression of each file name that a template passes to a lookup.
+/// Returns the search directory and the expression of each file name that a template passes to a
+/// lookup.
 fn file_lookups(template: &str) -> Vec<(&'static str, &str)> {
     let mut found = Vec::new();
-    for (at, call) in ["lookup(", "query(", "q("].into_iter().flat_map(|call| template.match_indices(call)) {
+    for (at, call) in
+        ["lookup(", "query(", "q("].into_iter().flat_map(|call| template.match_indices(call))
+    {
         let before = &template[..at];
-        let is_call = before.rfind("{{") > before.rfind("}}") && !before.ends_with(|c: char| c.is_alphanumeric() || "_.'\"".contains(c));
+        let is_call = before.rfind("{{") > before.rfind("}}")
+            && !before.ends_with(|c: char| c.is_alphanumeric() || "_.'\"".contains(c));
         let arguments = call_arguments(&template[at + call.len()..]);
         let Some((name, terms)) = arguments.split_first().filter(|_| is_call) else { continue };
-        if let Some(kind) = name.strip_prefix(['\'', '"']).and_then(|name| lookup_directory(name.trim_end_matches(['\'', '"']))) {
+        if let Some(kind) = name
+            .strip_prefix(['\'', '"'])
+            .and_then(|name| lookup_directory(name.trim_end_matches(['\'', '"'])))
+        {
             found.extend(
-                terms.iter().filter(|term| !term.is_empty() && !term.contains('=') && !term.contains("{{")).map(|term| (kind, *term)),
+                terms
+                    .iter()
+                    .filter(|term| !term.is_empty() && !term.contains('=') && !term.contains("{{"))
+                    .map(|term| (kind, *term)),
             );
         }
     }

@@ -56,36 +56,69 @@ pub(super) struct Resolved {
 
 impl Walk<'_> {
     /// Renders a file or role name, once for each item if `task` has a loop.
-    pub(super) fn resolve(&self, node: &Node, task: Option<&Task>, ground: &SearchPath, stage: &PlayScope) -> Resolved {
+    pub(super) fn resolve(
+        &self,
+        node: &Node,
+        task: Option<&Task>,
+        ground: &SearchPath,
+        stage: &PlayScope,
+    ) -> Resolved {
         if !has_template(node) {
-            return Resolved { names: node.as_str().map(str::to_owned).into_iter().collect(), is_complete: true };
+            return Resolved {
+                names: node.as_str().map(str::to_owned).into_iter().collect(),
+                is_complete: true,
+            };
         }
         if !self.is_pure(node) {
             return Resolved::default();
         }
         let known = self.known_values(node, ground, stage);
-        let items = task.and_then(|task| Some((loop_variable(task), self.loop_items(task, ground, stage)?)));
+        let items = task
+            .and_then(|task| Some((loop_variable(task), self.loop_items(task, ground, stage)?)));
         let scopes = match items {
             None => vec![known],
-            Some((variable, items)) => items.into_iter().map(|item| known.clone().with(variable, item)).collect(),
+            Some((variable, items)) => {
+                items.into_iter().map(|item| known.clone().with(variable, item)).collect()
+            }
         };
-        let values: Vec<Option<String>> = scopes.into_iter().map(|scope| self.render(node, scope)?.as_str().map(str::to_owned)).collect();
+        let values: Vec<Option<String>> = scopes
+            .into_iter()
+            .map(|scope| self.render(node, scope)?.as_str().map(str::to_owned))
+            .collect();
         let is_complete = values.iter().all(Option::is_some);
-        Resolved { names: values.into_iter().flatten().collect::<indexmap::IndexSet<_>>().into_iter().collect(), is_complete }
+        Resolved {
+            names: values
+                .into_iter()
+                .flatten()
+                .collect::<indexmap::IndexSet<_>>()
+                .into_iter()
+                .collect(),
+            is_complete,
+        }
     }
 
     /// Returns the items of `loop`, `with_list`, `with_items` or `with_dict`, if they are known.
-    fn loop_items(&self, task: &Task, ground: &SearchPath, stage: &PlayScope) -> Option<Vec<Value>> {
+    fn loop_items(
+        &self,
+        task: &Task,
+        ground: &SearchPath,
+        stage: &PlayScope,
+    ) -> Option<Vec<Value>> {
         let looped = task.looped.as_ref().filter(|looped| self.is_pure(&looped.items))?;
         let value = self.render(&looped.items, self.known_values(&looped.items, ground, stage))?;
         let items: Vec<Value> = match looped.lookup.as_deref() {
             None | Some("list") => value.as_list()?.to_vec(),
-            Some("items") => {
-                value.as_list()?.iter().flat_map(|item| item.as_list().unwrap_or(std::slice::from_ref(item))).cloned().collect()
-            }
-            Some("dict") => {
-                value.as_map()?.iter().map(|(key, value)| Value::map([("key", key.clone()), ("value", value.clone())])).collect()
-            }
+            Some("items") => value
+                .as_list()?
+                .iter()
+                .flat_map(|item| item.as_list().unwrap_or(std::slice::from_ref(item)))
+                .cloned()
+                .collect(),
+            Some("dict") => value
+                .as_map()?
+                .iter()
+                .map(|(key, value)| Value::map([("key", key.clone()), ("value", value.clone())]))
+                .collect(),
             Some(_) => return None,
         };
         (items.len() <= MAX_ITEMS).then_some(items)
@@ -102,24 +135,41 @@ impl Walk<'_> {
         let definitions = self.definitions_used_by(node, ground, stage);
         // Other variables are unknown rather than undefined, so that `default` does not replace
         // them.
-        let read = definitions.values().chain([node]).flat_map(|node| self.variables_read(node, false));
-        let mut known = KnownValues(read.map(|name| (name.clone(), Binding::Value(Value::unknown(name)))).collect());
-        known.0.extend(definitions.into_iter().filter(|(_, node)| self.is_pure(node)).map(|(name, node)| (name, Binding::Source(node))));
+        let read =
+            definitions.values().chain([node]).flat_map(|node| self.variables_read(node, false));
+        let mut known = KnownValues(
+            read.map(|name| (name.clone(), Binding::Value(Value::unknown(name)))).collect(),
+        );
+        known.0.extend(
+            definitions
+                .into_iter()
+                .filter(|(_, node)| self.is_pure(node))
+                .map(|(name, node)| (name, Binding::Source(node))),
+        );
         if !stage.lone {
             known = known.with("playbook_dir", absolute(&stage.dir).display().to_string().into());
         }
         match &ground.role {
-            Some(role) => known.with("role_path", absolute(&role.path).display().to_string().into()),
+            Some(role) => {
+                known.with("role_path", absolute(&role.path).display().to_string().into())
+            }
             None => known,
         }
     }
 
     /// Returns the known definitions of the variables that `node` reads, directly or transitively.
-    pub(super) fn definitions_used_by(&self, node: &Node, ground: &SearchPath, stage: &PlayScope) -> BTreeMap<String, Node> {
+    pub(super) fn definitions_used_by(
+        &self,
+        node: &Node,
+        ground: &SearchPath,
+        stage: &PlayScope,
+    ) -> BTreeMap<String, Node> {
         let (mut found, mut pending) = (BTreeMap::new(), vec![node.clone()]);
         while let Some(node) = pending.pop() {
             for name in self.variables_read(&node, false) {
-                if let Some(definition) = self.definition(&name, ground, stage).filter(|_| !found.contains_key(&name)) {
+                if let Some(definition) =
+                    self.definition(&name, ground, stage).filter(|_| !found.contains_key(&name))
+                {
                     found.insert(name, definition.clone());
                     pending.push(definition.clone());
                 }
@@ -129,11 +179,19 @@ impl Walk<'_> {
     }
 
     /// Returns the definition of a variable if no other can take precedence.
-    fn definition<'n>(&self, name: &str, ground: &'n SearchPath, stage: &'n PlayScope) -> Option<&'n Node> {
+    fn definition<'n>(
+        &self,
+        name: &str,
+        ground: &'n SearchPath,
+        stage: &'n PlayScope,
+    ) -> Option<&'n Node> {
         if self.set_at_run_time.contains(name) {
             return None;
         }
-        let mut inner = ground.variables.iter().filter_map(|vars| vars.iter().rev().find(|(known, _)| known == name));
+        let mut inner = ground
+            .variables
+            .iter()
+            .filter_map(|vars| vars.iter().rev().find(|(known, _)| known == name));
         match (inner.next(), inner.next()) {
             (None, _) => stage.variables.get(name),
             (Some((_, node)), None) => Some(node),
@@ -146,7 +204,9 @@ impl Walk<'_> {
     /// `is_condition` is true.
     pub(super) fn variables_read(&self, node: &Node, is_condition: bool) -> BTreeSet<String> {
         let texts = strings(node).into_iter().filter(|text| is_condition || has_template(text));
-        let parsed = texts.filter_map(|text| self.templates.names(text.as_str()?, text.place(), is_condition).ok());
+        let parsed = texts.filter_map(|text| {
+            self.templates.names(text.as_str()?, text.place(), is_condition).ok()
+        });
         parsed.flat_map(|names| names.read).map(|(name, ..)| name).collect()
     }
 
@@ -156,7 +216,10 @@ impl Walk<'_> {
             let text = node.as_str().unwrap_or_default();
             let Ok(names) = self.templates.names(text, node.place(), false) else { return false };
             !text.contains("{%")
-                && names.called.iter().all(|(_, name, ..)| PURE_FILTERS.split_whitespace().any(|pure| pure == name))
+                && names
+                    .called
+                    .iter()
+                    .all(|(_, name, ..)| PURE_FILTERS.split_whitespace().any(|pure| pure == name))
                 && !names.read.iter().any(|(name, ..)| LOOKUP_FUNCTIONS.contains(&name.as_str()))
         })
     }
@@ -170,7 +233,11 @@ impl KnownValues {
 }
 
 pub(super) fn loop_variable(task: &Task) -> &str {
-    task.loop_control.as_ref().and_then(|control| control.get("loop_var")).and_then(Node::as_str).unwrap_or("item")
+    task.loop_control
+        .as_ref()
+        .and_then(|control| control.get("loop_var"))
+        .and_then(Node::as_str)
+        .unwrap_or("item")
 }
 
 /// Returns the strings in a node, at any depth.
@@ -178,7 +245,9 @@ pub(super) fn strings(node: &Node) -> Vec<&Node> {
     match node.data() {
         Data::Str(_) => vec![node],
         Data::List(items) => items.iter().flat_map(strings).collect(),
-        Data::Map(pairs) => pairs.iter().flat_map(|(key, value)| [key, value]).flat_map(strings).collect(),
+        Data::Map(pairs) => {
+            pairs.iter().flat_map(|(key, value)| [key, value]).flat_map(strings).collect()
+        }
         _ => Vec::new(),
     }
 }

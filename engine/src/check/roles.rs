@@ -29,9 +29,21 @@ impl Walk<'_> {
         let mut stage = PlayScope { dir, lone: true, ..PlayScope::default() };
         match self.loader.role(&whole.to_string_lossy(), &around, None) {
             Ok(role) => {
-                let entries: Vec<_> = files_below(&role.path.join("tasks")).into_iter().filter(|file| self.may_hold_tasks(file)).collect();
-                self.role(&role, &RoleFiles { tasks: "main", handlers: "main" }, &SearchPath::default(), &mut stage);
-                let mut ground = SearchPath { role: Some(role.clone()), collections: role.collections.clone(), ..SearchPath::default() };
+                let entries: Vec<_> = files_below(&role.path.join("tasks"))
+                    .into_iter()
+                    .filter(|file| self.may_hold_tasks(file))
+                    .collect();
+                self.role(
+                    &role,
+                    &RoleFiles { tasks: "main", handlers: "main" },
+                    &SearchPath::default(),
+                    &mut stage,
+                );
+                let mut ground = SearchPath {
+                    role: Some(role.clone()),
+                    collections: role.collections.clone(),
+                    ..SearchPath::default()
+                };
                 // Other files may be used with `tasks_from`.
                 for file in entries {
                     ground.dirs = vec![folder(&file)];
@@ -46,7 +58,9 @@ impl Walk<'_> {
     /// Returns true if a file may contain tasks. Unreadable files are included so that loading them
     /// reports the error.
     fn may_hold_tasks(&self, file: &Path) -> bool {
-        self.loader.document(file).map_or(true, |document| document.is_some_and(|document| document.as_list().is_some()))
+        self.loader
+            .document(file)
+            .map_or(true, |document| document.is_some_and(|document| document.as_list().is_some()))
     }
 
     /// Checks a role that a play lists or another role depends on, with its keywords and arguments.
@@ -62,7 +76,8 @@ impl Walk<'_> {
         self.check_argument_specs(&role, "main", &given, used.name.place());
     }
 
-    /// Checks the role of an `import_role` or `include_role` task, and its variables against the role's argument specs.
+    /// Checks the role of an `import_role` or `include_role` task, and its variables against the
+    /// role's argument specs.
     pub(super) fn role_call(&mut self, task: &Task, ground: &SearchPath, stage: &mut PlayScope) {
         let Some(name) = argument(task, "name").or_else(|| argument(task, "role")) else { return };
         for role in self.load_roles(name, Some(task), ground, stage) {
@@ -70,20 +85,38 @@ impl Walk<'_> {
         }
     }
 
-    fn check_called_role(&mut self, role: &Arc<Role>, name: &Node, task: &Task, ground: &SearchPath, stage: &mut PlayScope) {
+    fn check_called_role(
+        &mut self,
+        role: &Arc<Role>,
+        name: &Node,
+        task: &Task,
+        ground: &SearchPath,
+        stage: &mut PlayScope,
+    ) {
         let argument = |name: &str| argument(task, name);
-        let from =
-            |name: &str| argument(name).map_or_else(|| Some("main".into()), |node| self.resolve(node, None, ground, stage).names.pop());
+        let from = |name: &str| {
+            argument(name).map_or_else(
+                || Some("main".into()),
+                |node| self.resolve(node, None, ground, stage).names.pop(),
+            )
+        };
         let (Some(tasks), Some(handlers)) = (from("tasks_from"), from("handlers_from")) else {
             stage.open = true;
             return;
         };
         let (tasks, handlers) = (stem(&tasks), stem(&handlers));
         // These replace the role's `vars/main`.
-        self.set_at_run_time.extend(role.vars.iter().filter(|_| argument("vars_from").is_some()).map(|(name, _)| name.clone()));
+        self.set_at_run_time.extend(
+            role.vars
+                .iter()
+                .filter(|_| argument("vars_from").is_some())
+                .map(|(name, _)| name.clone()),
+        );
         self.role(role, &RoleFiles { tasks, handlers }, ground, stage);
         for kind in ["vars", "defaults"] {
-            let from = argument(&format!("{kind}_from")).and_then(Node::as_str).filter(|text| !text.contains("{{"));
+            let from = argument(&format!("{kind}_from"))
+                .and_then(Node::as_str)
+                .filter(|text| !text.contains("{{"));
             match from.map(|from| role.variables(kind, from)) {
                 Some(Ok(vars)) => self.vars(&vars),
                 Some(Err(error)) => self.error(error.at(&task.place)),
@@ -96,11 +129,20 @@ impl Walk<'_> {
 
     /// Loads the named role, or one role per item of the task's loop. Reports each role that is
     /// unknown or fails to load.
-    fn load_roles(&mut self, name: &Node, task: Option<&Task>, ground: &SearchPath, stage: &mut PlayScope) -> Vec<Arc<Role>> {
+    fn load_roles(
+        &mut self,
+        name: &Node,
+        task: Option<&Task>,
+        ground: &SearchPath,
+        stage: &mut PlayScope,
+    ) -> Vec<Arc<Role>> {
         let text = with_folders(name.as_str().unwrap_or_default(), ground, stage);
         let is_template = text.contains("{{");
-        let resolved =
-            if is_template { self.resolve(name, task, ground, stage) } else { Resolved { names: vec![text], is_complete: true } };
+        let resolved = if is_template {
+            self.resolve(name, task, ground, stage)
+        } else {
+            Resolved { names: vec![text], is_complete: true }
+        };
         if !resolved.is_complete {
             self.not_looked_at("role", name);
         }
@@ -109,7 +151,9 @@ impl Walk<'_> {
         for text in &resolved.names {
             match self.loader.role(text, &stage.dir, near.as_deref()) {
                 Ok(role) => roles.push(role),
-                Err(error) if is_template => self.report_missing(error.at(name.place()), name, task, ground, stage),
+                Err(error) if is_template => {
+                    self.report_missing(error.at(name.place()), name, task, ground, stage)
+                }
                 Err(error) => self.error(error.at(name.place())),
             }
         }
@@ -122,7 +166,13 @@ impl Walk<'_> {
 
     /// Checks a role's variables and dependencies once per play, and the handler and task files
     /// named by `entry`.
-    fn role(&mut self, role: &Arc<Role>, entry: &RoleFiles<'_>, outer: &SearchPath, stage: &mut PlayScope) {
+    fn role(
+        &mut self,
+        role: &Arc<Role>,
+        entry: &RoleFiles<'_>,
+        outer: &SearchPath,
+        stage: &mut PlayScope,
+    ) {
         let first = stage.read.insert(role.path.clone());
         let mut ground = SearchPath {
             dirs: vec![role.path.join("tasks")],
@@ -139,7 +189,10 @@ impl Walk<'_> {
             // Files for other platforms define variables too.
             for file in files_below(&role.path.join("vars")) {
                 self.variable_file(&file);
-                if !file.strip_prefix(role.path.join("vars")).is_ok_and(|inner| inner.with_extension("").starts_with("main")) {
+                if !file
+                    .strip_prefix(role.path.join("vars"))
+                    .is_ok_and(|inner| inner.with_extension("").starts_with("main"))
+                {
                     self.set_at_run_time.extend(self.names_in(&file));
                 }
             }
@@ -152,7 +205,11 @@ impl Walk<'_> {
             Ok(Some(file)) if stage.read.insert(file.clone()) => {
                 let (items, problems) = self.loader.survey_tasks(&file);
                 problems.into_iter().for_each(|problem| self.error(problem));
-                self.handlers(&items, &SearchPath { dirs: vec![folder(&file)], ..ground.clone() }, stage);
+                self.handlers(
+                    &items,
+                    &SearchPath { dirs: vec![folder(&file)], ..ground.clone() },
+                    stage,
+                );
             }
             Ok(_) => {}
             Err(error) => self.error(*error),
@@ -169,15 +226,27 @@ impl Walk<'_> {
     fn declare(&mut self, role: &Role) {
         for (_, spec) in role.argument_specs.iter().filter_map(Node::as_map).flatten() {
             if let Some(options) = spec.get("options") {
-                let names = options.as_map().into_iter().flatten().filter_map(|(name, _)| name.as_str());
+                let names =
+                    options.as_map().into_iter().flatten().filter_map(|(name, _)| name.as_str());
                 names.for_each(|name| self.names.declare(name));
             }
         }
     }
 
     /// Validates a role's arguments against its argument specs. Templated values are skipped.
-    fn check_argument_specs(&mut self, role: &Role, entry: &str, given: &[&(String, Node)], place: &Place) {
-        let Some(options) = role.argument_specs.as_ref().and_then(|specs| specs.get(entry)).and_then(|spec| spec.get("options")) else {
+    fn check_argument_specs(
+        &mut self,
+        role: &Role,
+        entry: &str,
+        given: &[&(String, Node)],
+        place: &Place,
+    ) {
+        let Some(options) = role
+            .argument_specs
+            .as_ref()
+            .and_then(|specs| specs.get(entry))
+            .and_then(|spec| spec.get("options"))
+        else {
             return;
         };
         for (key, option) in options.as_map().into_iter().flatten() {
@@ -185,9 +254,17 @@ impl Walk<'_> {
             if let Some((_, value)) = given.iter().find(|(given, _)| given == name) {
                 if let Err(error) = fits(name, value, option) {
                     let error = error.at(value.place());
-                    self.error(error.note(format!("role `{}` asks for it in its argument specs", role.name)));
+                    self.error(
+                        error.note(format!(
+                            "role `{}` asks for it in its argument specs",
+                            role.name
+                        )),
+                    );
                 }
-            } else if is_required(option) && role.defaults.get(name).is_none() && role.vars.get(name).is_none() {
+            } else if is_required(option)
+                && role.defaults.get(name).is_none()
+                && role.vars.get(name).is_none()
+            {
                 self.names.require(name, role, place);
             }
         }
@@ -196,7 +273,8 @@ impl Walk<'_> {
 
 /// Returns true if an option is required and has no default.
 fn is_required(option: &Node) -> bool {
-    let required = option.get("required").is_some_and(|node| matches!(node.data(), Data::Bool(true)));
+    let required =
+        option.get("required").is_some_and(|node| matches!(node.data(), Data::Bool(true)));
     required && option.get("default").is_none()
 }
 
@@ -209,7 +287,9 @@ fn fits(name: &str, value: &Node, option: &Node) -> Result<()> {
     let kind = option.get("type").and_then(Node::as_str).unwrap_or("str");
     let text = value.as_str();
     let fits = match (kind, value.data()) {
-        ("dict", Data::Map(_)) | ("list", Data::List(_) | Data::Str(_) | Data::Int(_) | Data::Float(_)) | ("bool", Data::Bool(_)) => true,
+        ("dict", Data::Map(_))
+        | ("list", Data::List(_) | Data::Str(_) | Data::Int(_) | Data::Float(_))
+        | ("bool", Data::Bool(_)) => true,
         ("dict", Data::Str(text)) => text.contains('=') || text.trim_start().starts_with('{'),
         ("dict", _) | ("list", _) => false,
         ("int", Data::Int(_)) | ("float", Data::Int(_) | Data::Float(_)) => true,
@@ -217,7 +297,10 @@ fn fits(name: &str, value: &Node, option: &Node) -> Result<()> {
         ("float", _) => text.is_some_and(|text| text.trim().parse::<f64>().is_ok()),
         ("bool", Data::Int(number)) => matches!(number, 0 | 1),
         ("bool", Data::Str(text)) => {
-            matches!(text.to_lowercase().as_str(), "yes" | "no" | "true" | "false" | "on" | "off" | "1" | "0" | "y" | "n" | "t" | "f")
+            matches!(
+                text.to_lowercase().as_str(),
+                "yes" | "no" | "true" | "false" | "on" | "off" | "1" | "0" | "y" | "n" | "t" | "f"
+            )
         }
         ("bool", _) => false,
         ("path", Data::Map(_) | Data::List(_)) => false,
@@ -229,9 +312,14 @@ fn fits(name: &str, value: &Node, option: &Node) -> Result<()> {
     let choices = option.get("choices").and_then(Node::as_list).unwrap_or_default();
     let values = value.as_list().map_or_else(|| vec![value.clone()], <[Node]>::to_vec);
     let known: HashSet<String> = choices.iter().map(|choice| choice.raw().to_string()).collect();
-    match values.iter().map(|value| value.raw().to_string()).find(|value| !known.is_empty() && !known.contains(value)) {
+    match values
+        .iter()
+        .map(|value| value.raw().to_string())
+        .find(|value| !known.is_empty() && !known.contains(value))
+    {
         Some(wrong) => {
-            let shown: Vec<String> = choices.iter().map(|choice| choice.raw().to_string()).collect();
+            let shown: Vec<String> =
+                choices.iter().map(|choice| choice.raw().to_string()).collect();
             refuse(format!("`{name}` must be one of {}, not `{wrong}`", shown.join(", ")))
         }
         None => Ok(()),

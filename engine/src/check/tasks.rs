@@ -1,4 +1,5 @@
-//! Checks tasks: their modules and arguments, the variables that they define and use, and the files that they include.
+//! Checks tasks: their modules and arguments, the variables that they define and use, and the files
+//! that they include.
 
 use super::files::FileUse;
 use super::known_values::loop_variable;
@@ -45,7 +46,11 @@ impl Walk<'_> {
                     self.keywords(&block.keywords);
                     block.notify.iter().for_each(|node| self.notify(node, stage));
                     let tolerates_failure = ground.tolerates_failure || !block.rescue.is_empty();
-                    self.items(&block.body, &SearchPath { tolerates_failure, ..ground.clone() }, stage);
+                    self.items(
+                        &block.body,
+                        &SearchPath { tolerates_failure, ..ground.clone() },
+                        stage,
+                    );
                     for items in [&block.rescue, &block.always] {
                         self.items(items, ground, stage);
                     }
@@ -54,7 +59,8 @@ impl Walk<'_> {
         }
     }
 
-    /// Checks one task: its module and arguments, its variables and notifications, and the files and roles that it refers to.
+    /// Checks one task: its module and arguments, its variables and notifications, and the files
+    /// and roles that it refers to.
     fn task(&mut self, task: &Arc<Task>, ground: &SearchPath, stage: &mut PlayScope) {
         let ground = &ground.within(&task.keywords);
         let collections = library::searched_collections(ground.collections.as_ref());
@@ -65,9 +71,17 @@ impl Walk<'_> {
         if module.contains("{{") {
             self.names.open = true;
         } else if known_module(module) {
-            let defaults = may_have_defaults(task, self.module_defaults.iter().chain(task.keywords.other("module_defaults")));
-            mistakes(task, self.templates, defaults).into_iter().for_each(|mistake| self.error(mistake));
-            refused_unless_omitted(task).into_iter().chain(ignored_argument_warning(task)).for_each(|problem| self.warning(problem));
+            let defaults = may_have_defaults(
+                task,
+                self.module_defaults.iter().chain(task.keywords.other("module_defaults")),
+            );
+            mistakes(task, self.templates, defaults)
+                .into_iter()
+                .for_each(|mistake| self.error(mistake));
+            refused_unless_omitted(task)
+                .into_iter()
+                .chain(ignored_argument_warning(task))
+                .for_each(|problem| self.warning(problem));
         } else {
             // An unknown module may set any variable.
             self.names.open = true;
@@ -88,8 +102,11 @@ impl Walk<'_> {
         self.define(task);
         self.check_referenced_files(task, ground, stage);
         self.note_outputs(task, ground, stage);
-        let others = task.action.args.iter().filter(|(name, _)| name != "src").map(|(_, node)| node);
-        stage.mentioned.extend(others.chain(&task.action.free_form).map(|node| node.raw().to_string()));
+        let others =
+            task.action.args.iter().filter(|(name, _)| name != "src").map(|(_, node)| node);
+        stage
+            .mentioned
+            .extend(others.chain(&task.action.free_form).map(|node| node.raw().to_string()));
     }
 
     /// Records the variables that a task sets.
@@ -101,12 +118,16 @@ impl Walk<'_> {
         if task.reads_own_results {
             self.names.define("_task");
         }
-        let control = |key: &str| task.loop_control.as_ref().and_then(|control| control.get(key)).and_then(Node::as_str);
+        let control = |key: &str| {
+            task.loop_control.as_ref().and_then(|control| control.get(key)).and_then(Node::as_str)
+        };
         for name in ["loop_var", "index_var"].into_iter().filter_map(control) {
             self.names.define(name);
         }
         let module = short_name(&task.action.module);
-        for name in FACT_VARIABLES.iter().filter(|(of, _)| *of == module).flat_map(|(_, names)| *names) {
+        for name in
+            FACT_VARIABLES.iter().filter(|(of, _)| *of == module).flat_map(|(_, names)| *names)
+        {
             self.names.define(name);
         }
         match module {
@@ -116,15 +137,21 @@ impl Walk<'_> {
                     self.set_by_run(name);
                 }
             }
-            "set_stats" => argument(task, "data").into_iter().for_each(|data| self.names.define_keys(data)),
+            "set_stats" => {
+                argument(task, "data").into_iter().for_each(|data| self.names.define_keys(data))
+            }
             "getent" => {
-                let database = argument(task, "database").and_then(Node::as_str).unwrap_or_default();
+                let database =
+                    argument(task, "database").and_then(Node::as_str).unwrap_or_default();
                 self.names.define(&format!("getent_{database}"));
             }
             _ => {}
         }
         // The variable names may be templated.
-        if module == "set_fact" && (!task.action.templates.is_empty() || task.action.args.iter().any(|(name, _)| name.contains("{{"))) {
+        if module == "set_fact"
+            && (!task.action.templates.is_empty()
+                || task.action.args.iter().any(|(name, _)| name.contains("{{")))
+        {
             (self.names.open, self.has_unknown_effects) = (true, true);
         }
     }
@@ -139,8 +166,13 @@ impl Walk<'_> {
                 false => self.names.read_node(node, templates),
             }
         }
-        let values = [&task.action.free_form, &task.loop_control, &task.retries, &task.delay, &task.name];
-        values.into_iter().flatten().chain(&task.action.templates).for_each(|node| self.names.read_node(node, templates));
+        let values =
+            [&task.action.free_form, &task.loop_control, &task.retries, &task.delay, &task.name];
+        values
+            .into_iter()
+            .flatten()
+            .chain(&task.action.templates)
+            .for_each(|node| self.names.read_node(node, templates));
         task.projections.iter().for_each(|(_, node)| self.names.read_node(node, templates));
         if let Some(looped) = &task.looped {
             self.names.read_node(&looped.items, templates);
@@ -150,7 +182,8 @@ impl Walk<'_> {
         }
     }
 
-    /// Records the literal handler names of a `notify` for `check_notified`, and the variables that its templates use.
+    /// Records the literal handler names of a `notify` for `check_notified`, and the variables that
+    /// its templates use.
     fn notify(&mut self, node: &Node, stage: &mut PlayScope) {
         self.names.read_node(node, self.templates);
         for one in node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec) {
@@ -161,16 +194,29 @@ impl Walk<'_> {
     }
 
     /// Checks the files and roles that a task reads.
-    fn check_referenced_files(&mut self, task: &Arc<Task>, ground: &SearchPath, stage: &mut PlayScope) {
+    fn check_referenced_files(
+        &mut self,
+        task: &Arc<Task>,
+        ground: &SearchPath,
+        stage: &mut PlayScope,
+    ) {
         match short_name(&task.action.module) {
             "include_tasks" | "import_tasks" | "include" => {
                 let file = argument(task, "file").or(task.action.free_form.as_ref());
                 let Some(file) = file else { return };
-                let used = FileUse { what: "task file", kind: "tasks", written: file, task: Some(task) };
-                let known = has_template(file).then(|| self.find_files(&used, ground, stage)).flatten();
-                let found = known.filter(|files| !files.is_empty()).unwrap_or_else(|| self.matching(file, "tasks", ground, stage));
+                let used =
+                    FileUse { what: "task file", kind: "tasks", written: file, task: Some(task) };
+                let known =
+                    has_template(file).then(|| self.find_files(&used, ground, stage)).flatten();
+                let found = known
+                    .filter(|files| !files.is_empty())
+                    .unwrap_or_else(|| self.matching(file, "tasks", ground, stage));
                 if found.is_empty() && !has_template(file) {
-                    return self.error(missing("task file", file, &folders(ground, stage, "tasks")));
+                    return self.error(missing(
+                        "task file",
+                        file,
+                        &folders(ground, stage, "tasks"),
+                    ));
                 }
                 if found.is_empty() {
                     stage.open = true;
@@ -185,7 +231,9 @@ impl Walk<'_> {
             "import_role" | "include_role" => self.role_call(task, ground, stage),
             "include_vars" => self.include_vars(task, ground, stage),
             "template" => self.template(task, ground, stage),
-            "copy" | "unarchive" | "assemble" | "script" | "patch" => self.source_file(task, ground, stage),
+            "copy" | "unarchive" | "assemble" | "script" | "patch" => {
+                self.source_file(task, ground, stage)
+            }
             _ => {}
         }
     }
@@ -200,45 +248,72 @@ impl Walk<'_> {
         let Some(written) = written else { return };
         // `assemble` reads from the host by default; the other modules do so only with
         // `remote_src`.
-        let is_remote = argument(task, "remote_src").map_or(module == "assemble", |node| bool::from_value(&node.raw()).unwrap_or(true));
-        if is_remote || argument(task, "copy").is_some_and(|node| bool::from_value(&node.raw()) != Ok(true)) {
+        let is_remote = argument(task, "remote_src")
+            .map_or(module == "assemble", |node| bool::from_value(&node.raw()).unwrap_or(true));
+        if is_remote
+            || argument(task, "copy").is_some_and(|node| bool::from_value(&node.raw()) != Ok(true))
+        {
             return;
         }
         // The arguments of a script follow its name.
         let file_name = |text: String| {
-            if module == "script" { host::command::words(&text).ok().and_then(|words| words.into_iter().next()) } else { Some(text) }
+            if module == "script" {
+                host::command::words(&text).ok().and_then(|words| words.into_iter().next())
+            } else {
+                Some(text)
+            }
         };
         let text = with_folders(written.as_str().unwrap_or_default(), ground, stage);
-        let Some(name) = file_name(text).filter(|name| !name.is_empty() && !name.contains("://")) else { return };
+        let Some(name) = file_name(text).filter(|name| !name.is_empty() && !name.contains("://"))
+        else {
+            return;
+        };
         if name.contains("{{") || name.contains("{%") {
             let used = FileUse { what: "file", kind: "files", written, task: Some(task) };
-            for name in self.resolve(written, Some(task), ground, stage).names.into_iter().filter_map(file_name) {
+            for name in self
+                .resolve(written, Some(task), ground, stage)
+                .names
+                .into_iter()
+                .filter_map(file_name)
+            {
                 self.find_file(&name, &used, ground, stage);
             }
             return;
         }
         let dirs = folders(ground, stage, "files");
-        if !may_exist_at_run_time(&name, stage) && !dirs.iter().any(|dir| dir.join(&name).exists()) {
+        if !may_exist_at_run_time(&name, stage) && !dirs.iter().any(|dir| dir.join(&name).exists())
+        {
             let shown = Node::new(written.place().clone(), language::yaml::Data::Str(name.into()));
             self.error(missing("file", &shown, &dirs));
         }
     }
 
-    /// Checks the files of an `include_vars` task and records the variables that they define. If no file is found, any variable may be defined.
+    /// Checks the files of an `include_vars` task and records the variables that they define. If no
+    /// file is found, any variable may be defined.
     fn include_vars(&mut self, task: &Task, ground: &SearchPath, stage: &mut PlayScope) {
-        let written = argument(task, "file").or(task.action.free_form.as_ref()).or_else(|| argument(task, "dir"));
+        let written = argument(task, "file")
+            .or(task.action.free_form.as_ref())
+            .or_else(|| argument(task, "dir"));
         let Some(written) = written else { return };
         let what = if argument(task, "dir").is_some() { "directory" } else { "file of variables" };
-        let known = self.find_files(&FileUse { what, kind: "vars", written, task: Some(task) }, ground, stage);
+        let known = self.find_files(
+            &FileUse { what, kind: "vars", written, task: Some(task) },
+            ground,
+            stage,
+        );
         if let Some(name) = argument(task, "name").and_then(Node::as_str) {
             self.set_by_run(name);
             return self.names.define(name);
         }
-        let found = known.filter(|files| !files.is_empty()).unwrap_or_else(|| self.matching(written, "vars", ground, stage));
+        let found = known
+            .filter(|files| !files.is_empty())
+            .unwrap_or_else(|| self.matching(written, "vars", ground, stage));
         // The file may only be found at run time, or exist only on some systems.
         self.names.open |= found.is_empty();
         self.has_unknown_effects |= found.is_empty() && has_template(written);
-        for file in found.into_iter().flat_map(|path| if path.is_dir() { super::walk::files_below(&path) } else { vec![path] }) {
+        for file in found.into_iter().flat_map(|path| {
+            if path.is_dir() { super::walk::files_below(&path) } else { vec![path] }
+        }) {
             self.variable_file(&file);
             self.set_at_run_time.extend(self.names_in(&file));
         }
@@ -250,7 +325,11 @@ impl Walk<'_> {
         let Some(src) = argument(task, "src") else { return };
         let name = src.as_str().unwrap_or_default();
         if has_template(src) {
-            let found = self.find_files(&FileUse { what: "template", kind: "templates", written: src, task: Some(task) }, ground, stage);
+            let found = self.find_files(
+                &FileUse { what: "template", kind: "templates", written: src, task: Some(task) },
+                ground,
+                stage,
+            );
             return found.iter().flatten().for_each(|path| self.template_file(path, task));
         }
         if name.is_empty() {
@@ -268,8 +347,9 @@ impl Walk<'_> {
 
     /// Checks the syntax of a template file, and records the variables that it uses.
     fn template_file(&mut self, path: &Path, task: &Task) {
-        let custom =
-            ["variable_start_string", "block_start_string", "comment_start_string"].iter().any(|key| argument(task, key).is_some());
+        let custom = ["variable_start_string", "block_start_string", "comment_start_string"]
+            .iter()
+            .any(|key| argument(task, key).is_some());
         // Encrypted and binary files are not checked until the task runs.
         let Ok(source) = Source::read(path) else { return };
         if custom || source.text().starts_with("$ANSIBLE_VAULT") {
@@ -290,13 +370,25 @@ pub(super) fn argument<'t>(task: &'t Task, name: &str) -> Option<&'t Node> {
 
 /// Returns a warning for an argument that the action accepts but ignores.
 fn ignored_argument_warning(task: &Task) -> Option<Diagnostic> {
-    let given = |names: &[&str]| names.iter().find_map(|name| argument(task, name)).map(|node| node.place());
-    let told = |place: &Place, problem: &str, hint: &str| Diagnostic::input(problem).at(place).hint(hint);
+    let given = |names: &[&str]| {
+        names.iter().find_map(|name| argument(task, name)).map(|node| node.place())
+    };
+    let told =
+        |place: &Place, problem: &str, hint: &str| Diagnostic::input(problem).at(place).hint(hint);
     match short_name(&task.action.module) {
-        "raw" => given(&["creates", "removes"])
-            .map(|place| told(place, "`raw` always runs, whatever is there", "`command` and `shell` heed `creates` and `removes`")),
+        "raw" => given(&["creates", "removes"]).map(|place| {
+            told(
+                place,
+                "`raw` always runs, whatever is there",
+                "`command` and `shell` heed `creates` and `removes`",
+            )
+        }),
         "fetch" => given(&["mode"]).map(|place| {
-            told(place, "`fetch` takes `mode` without effect", "set it by `file` with `delegate_to: localhost` and `become: false`")
+            told(
+                place,
+                "`fetch` takes `mode` without effect",
+                "set it by `file` with `delegate_to: localhost` and `become: false`",
+            )
         }),
         _ => None,
     }

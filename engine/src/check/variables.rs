@@ -91,14 +91,17 @@ impl VariableNames {
 
     /// Records the keys of a dictionary as defined variables.
     pub(super) fn define_keys(&mut self, node: &Node) {
-        let keys: Vec<&str> = node.as_map().into_iter().flatten().filter_map(|(key, _)| key.as_str()).collect();
+        let keys: Vec<&str> =
+            node.as_map().into_iter().flatten().filter_map(|(key, _)| key.as_str()).collect();
         keys.into_iter().for_each(|key| self.define(key));
     }
 
     /// Records all host and group variables as defined.
     pub(super) fn of_inventory(&mut self, inventory: &Inventory) {
-        let hosts = inventory.hosts.values().flat_map(|host| host.vars.keys().chain(host.files.keys()));
-        let groups = inventory.groups.values().flat_map(|group| group.vars.keys().chain(group.files.keys()));
+        let hosts =
+            inventory.hosts.values().flat_map(|host| host.vars.keys().chain(host.files.keys()));
+        let groups =
+            inventory.groups.values().flat_map(|group| group.vars.keys().chain(group.files.keys()));
         self.defined.extend(hosts.chain(groups).cloned());
     }
 
@@ -121,7 +124,13 @@ impl VariableNames {
 
     /// Records the variables that a template or expression reads. Syntax errors are reported
     /// elsewhere.
-    pub(super) fn read(&mut self, text: &str, place: &Place, condition: bool, templates: &Templates) {
+    pub(super) fn read(
+        &mut self,
+        text: &str,
+        place: &Place,
+        condition: bool,
+        templates: &Templates,
+    ) {
         let Ok(names) = templates.names(text, place, condition) else { return };
         self.texts.push((text.to_owned(), place.clone()));
         self.optional.extend(names.optional);
@@ -145,7 +154,12 @@ impl VariableNames {
         for (name, line, column) in names.read {
             let length = u32::try_from(name.chars().count()).unwrap_or(0);
             let place = Place { line, column, length, ..start.clone() };
-            self.texts.extend(start.source.line(line).map(|text| (text.to_owned(), Place { column: 1, length: 0, ..place.clone() })));
+            self.texts.extend(
+                start
+                    .source
+                    .line(line)
+                    .map(|text| (text.to_owned(), Place { column: 1, length: 0, ..place.clone() })),
+            );
             let conditional = self.conditional || names.conditional.contains(&name);
             self.used.push(VariableUse { name, place, conditional, within: None });
         }
@@ -158,7 +172,12 @@ impl VariableNames {
 
     /// Returns a diagnostic for each filter or test that does not exist, at its first use.
     pub(super) fn not_there(&self) -> Vec<Diagnostic> {
-        self.called.iter().filter_map(|((kind, name), place)| missing(*kind, name).map(|problem| problem.at(place))).collect()
+        self.called
+            .iter()
+            .filter_map(|((kind, name), place)| {
+                missing(*kind, name).map(|problem| problem.at(place))
+            })
+            .collect()
     }
 
     /// Records the variables read by the values of `vars`. These uses only matter if the enclosing
@@ -180,7 +199,9 @@ impl VariableNames {
         for used in &self.used {
             match &used.within {
                 // Connection variables are used by the run itself.
-                Some(name) if !name.starts_with("ansible_") => inside.entry(name).or_default().push(&used.name),
+                Some(name) if !name.starts_with("ansible_") => {
+                    inside.entry(name).or_default().push(&used.name)
+                }
                 _ => open.push(&used.name),
             }
         }
@@ -195,7 +216,9 @@ impl VariableNames {
     /// Records the variables read by all templates in a value.
     pub(super) fn read_node(&mut self, node: &Node, templates: &Templates) {
         match node.data() {
-            Data::Str(text) if text.contains("{{") || text.contains("{%") => self.read(text, node.place(), false, templates),
+            Data::Str(text) if text.contains("{{") || text.contains("{%") => {
+                self.read(text, node.place(), false, templates)
+            }
             Data::List(items) => items.iter().for_each(|item| self.read_node(item, templates)),
             Data::Map(pairs) => pairs.iter().for_each(|(key, value)| {
                 self.read_node(key, templates);
@@ -228,8 +251,11 @@ impl VariableNames {
         };
         let needed = self.needed();
         let mut first: BTreeMap<&str, &VariableUse> = BTreeMap::new();
-        let asked_for =
-            |used: &&VariableUse| used.within.as_deref().is_none_or(|name| needed.contains(name) || name.starts_with("ansible_"));
+        let asked_for = |used: &&VariableUse| {
+            used.within
+                .as_deref()
+                .is_none_or(|name| needed.contains(name) || name.starts_with("ansible_"))
+        };
         for used in self.used.iter().filter(|used| !known(&used.name)).filter(asked_for) {
             let kept = first.entry(&used.name).or_insert(used);
             if kept.conditional && !used.conditional {

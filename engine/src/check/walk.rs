@@ -7,7 +7,9 @@ use super::tasks::argument;
 use super::variables::VariableNames;
 use super::{Finding, Severity, is_role};
 use crate::graph::check::{has_template, readable_variables};
-use crate::playbook::{Item, Keywords, Loader, Play, PlayItem, Role, Task, Vars, playbook_file, search, short_name};
+use crate::playbook::{
+    Item, Keywords, Loader, Play, PlayItem, Role, Task, Vars, playbook_file, search, short_name,
+};
 use language::diagnostic::Diagnostic;
 use language::source::Place;
 use language::template::Templates;
@@ -96,9 +98,14 @@ impl SearchPath {
     /// applied.
     pub(super) fn within(&self, keywords: &Keywords) -> SearchPath {
         let collections = keywords.other("collections").or(self.collections.as_ref()).cloned();
-        let mut inner = SearchPath { conditional: self.conditional || !keywords.when.is_empty(), collections, ..self.clone() };
+        let mut inner = SearchPath {
+            conditional: self.conditional || !keywords.when.is_empty(),
+            collections,
+            ..self.clone()
+        };
         inner.conditions.extend(keywords.when.iter().cloned());
-        inner.tolerates_failure |= keywords.other("ignore_errors").is_some_and(|node| node.raw().truthy());
+        inner.tolerates_failure |=
+            keywords.other("ignore_errors").is_some_and(|node| node.raw().truthy());
         inner.is_on_controller |= runs_on_controller(keywords, None);
         inner.with_variables(&keywords.vars)
     }
@@ -111,7 +118,8 @@ impl SearchPath {
 
 impl<'a> Walk<'a> {
     pub(super) fn new(loader: &'a Loader, templates: &'a Templates) -> Walk<'a> {
-        let (findings, names, tasks, playbooks) = (Vec::new(), VariableNames::default(), HashSet::new(), HashSet::new());
+        let (findings, names, tasks, playbooks) =
+            (Vec::new(), VariableNames::default(), HashSet::new(), HashSet::new());
         Walk {
             loader,
             templates,
@@ -153,7 +161,10 @@ impl<'a> Walk<'a> {
     /// Warns that a role or file with a templated name was not checked, so that the user does not
     /// assume it passed.
     pub(super) fn not_looked_at(&mut self, what: &str, name: &Node) {
-        let text = format!("the {what} `{}` was not checked: its name is known only in a run", name.as_str().unwrap_or_default());
+        let text = format!(
+            "the {what} `{}` was not checked: its name is known only in a run",
+            name.as_str().unwrap_or_default()
+        );
         self.warning(Diagnostic::input(text).at(name.place()));
     }
 
@@ -163,12 +174,18 @@ impl<'a> Walk<'a> {
             return self.lone_role(path);
         }
         if path.is_dir() {
-            let inside = ["site.yml", "site.yaml"].map(|name| path.join(name)).into_iter().find(|file| file.is_file());
+            let inside = ["site.yml", "site.yaml"]
+                .map(|name| path.join(name))
+                .into_iter()
+                .find(|file| file.is_file());
             match inside {
                 Some(site) => self.playbook(&site),
                 None => self.error(
-                    Diagnostic::input(format!("`{}` is a folder, but no role and without `site.yml`", path.display()))
-                        .hint("name playbooks, files of tasks, or folders of roles"),
+                    Diagnostic::input(format!(
+                        "`{}` is a folder, but no role and without `site.yml`",
+                        path.display()
+                    ))
+                    .hint("name playbooks, files of tasks, or folders of roles"),
                 ),
             }
             return;
@@ -205,10 +222,15 @@ impl<'a> Walk<'a> {
                     let ground = SearchPath::default().with_variables(&import.keywords.vars);
                     let mut file = with_folders(written, &ground, &stage);
                     if file.contains("{{") {
-                        file = self.resolve(&import.file, None, &ground, &stage).names.pop().unwrap_or(file);
+                        file = self
+                            .resolve(&import.file, None, &ground, &stage)
+                            .names
+                            .pop()
+                            .unwrap_or(file);
                     }
                     // The import's variables take precedence over those of the imported plays.
-                    self.set_at_run_time.extend(import.keywords.vars.iter().map(|(name, _)| name.clone()));
+                    self.set_at_run_time
+                        .extend(import.keywords.vars.iter().map(|(name, _)| name.clone()));
                     if file.contains("{{") {
                         self.not_looked_at("playbook", &import.file);
                         continue;
@@ -216,7 +238,11 @@ impl<'a> Walk<'a> {
                     let file = playbook_file(&file, &folder(path));
                     match file.is_file() {
                         true => self.playbook(&file),
-                        false => self.error(missing("playbook", &import.file, std::slice::from_ref(&file))),
+                        false => self.error(missing(
+                            "playbook",
+                            &import.file,
+                            std::slice::from_ref(&file),
+                        )),
                     }
                 }
             }
@@ -225,7 +251,8 @@ impl<'a> Walk<'a> {
 
     /// Reads the `group_vars` and `host_vars` next to a playbook.
     fn variables_beside(&mut self, dir: &Path) {
-        for file in ["group_vars", "host_vars"].iter().flat_map(|kind| files_below(&dir.join(kind))) {
+        for file in ["group_vars", "host_vars"].iter().flat_map(|kind| files_below(&dir.join(kind)))
+        {
             self.variable_file(&file);
         }
     }
@@ -246,7 +273,10 @@ impl<'a> Walk<'a> {
         let ground = SearchPath {
             dirs: vec![dir.to_path_buf()],
             collections,
-            tolerates_failure: play.keywords.other("ignore_errors").is_some_and(|node| node.raw().truthy()),
+            tolerates_failure: play
+                .keywords
+                .other("ignore_errors")
+                .is_some_and(|node| node.raw().truthy()),
             is_on_controller: runs_on_controller(&play.keywords, Some(&play.hosts)),
             ..SearchPath::default()
         };
@@ -254,14 +284,18 @@ impl<'a> Walk<'a> {
         self.module_defaults.clear();
         self.patterns.push(play.hosts.clone());
         self.keywords(&play.keywords);
-        for prompt in play.vars_prompt.iter().filter_map(|prompt| prompt.get("name").and_then(Node::as_str)) {
+        for prompt in
+            play.vars_prompt.iter().filter_map(|prompt| prompt.get("name").and_then(Node::as_str))
+        {
             self.names.define(prompt);
             stage.variables.remove(prompt);
         }
         for node in &play.vars_files {
             self.vars_file(node, &ground, &mut stage);
         }
-        for node in [&play.serial, &play.strategy, &play.order, &play.gather_facts].into_iter().flatten() {
+        for node in
+            [&play.serial, &play.strategy, &play.order, &play.gather_facts].into_iter().flatten()
+        {
             self.names.read_node(node, self.templates);
         }
         self.items(&play.pre_tasks, &ground, &mut stage);
@@ -281,14 +315,19 @@ impl<'a> Walk<'a> {
         self.items(items, ground, stage);
     }
 
-    /// Collects the names and `listen` topics of handlers into `stage`, and marks it as open if some are known only at run time.
+    /// Collects the names and `listen` topics of handlers into `stage`, and marks it as open if
+    /// some are known only at run time.
     fn handler_names(&mut self, items: &[Item], ground: &SearchPath, stage: &mut PlayScope) {
         let mut open: Vec<&Item> = items.iter().collect();
         while let Some(item) = open.pop() {
             match item {
-                Item::Block(block) => open.extend(block.body.iter().chain(&block.rescue).chain(&block.always)),
+                Item::Block(block) => {
+                    open.extend(block.body.iter().chain(&block.rescue).chain(&block.always))
+                }
                 Item::Task(task) => {
-                    let topics = task.listen.iter().flat_map(|node| node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec));
+                    let topics = task.listen.iter().flat_map(|node| {
+                        node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec)
+                    });
                     for name in task.name.iter().cloned().chain(topics) {
                         stage.open |= has_template(&name);
                         stage.handlers.extend(name.as_str().map(str::to_owned));
@@ -325,10 +364,16 @@ impl<'a> Walk<'a> {
             // `role : handler` refers to a handler in a role.
             let short = name.rsplit_once(" : ").map_or(name.as_str(), |(_, short)| short);
             if !stage.handlers.contains(name) && !stage.handlers.contains(short) {
-                let found = Diagnostic::input(format!("no handler is named `{name}` or listens to it")).at(place);
+                let found =
+                    Diagnostic::input(format!("no handler is named `{name}` or listens to it"))
+                        .at(place);
                 let found = found.nearest(name, stage.handlers.iter().map(String::as_str));
                 match stage.lone {
-                    true => self.warning(found.note("unless a play or another role that comes with this one brings it")),
+                    true => {
+                        self.warning(found.note(
+                            "unless a play or another role that comes with this one brings it",
+                        ))
+                    }
                     false => self.error(found),
                 }
             }
@@ -370,10 +415,17 @@ impl<'a> Walk<'a> {
         let mut found = false;
         for choice in &choices {
             self.names.read_node(choice, self.templates);
-            let used = FileUse { what: "file of variables", kind: "vars", written: choice, task: None };
-            let known = if choices.len() == 1 && has_template(choice) { self.find_files(&used, ground, stage) } else { None };
+            let used =
+                FileUse { what: "file of variables", kind: "vars", written: choice, task: None };
+            let known = if choices.len() == 1 && has_template(choice) {
+                self.find_files(&used, ground, stage)
+            } else {
+                None
+            };
             let is_certain = choices.len() == 1 && (known.is_some() || !has_template(choice));
-            let files = known.filter(|files| !files.is_empty()).unwrap_or_else(|| self.matching(choice, "vars", ground, stage));
+            let files = known
+                .filter(|files| !files.is_empty())
+                .unwrap_or_else(|| self.matching(choice, "vars", ground, stage));
             found |= !files.is_empty() || has_template(choice);
             self.has_unknown_effects |= files.is_empty() && !is_certain;
             for file in files.iter().filter(|file| file.is_file()) {
@@ -396,25 +448,43 @@ impl<'a> Walk<'a> {
 
     /// Returns the files that a name may refer to. A templated name matches every file that
     /// contains its literal parts.
-    pub(super) fn matching(&mut self, node: &Node, kind: &str, ground: &SearchPath, stage: &PlayScope) -> Vec<PathBuf> {
+    pub(super) fn matching(
+        &mut self,
+        node: &Node,
+        kind: &str,
+        ground: &SearchPath,
+        stage: &PlayScope,
+    ) -> Vec<PathBuf> {
         let Some(text) = node.as_str() else { return Vec::new() };
         let text = with_folders(text, ground, stage);
         if !text.contains("{{") {
-            let found = folders(ground, stage, kind).iter().map(|dir| dir.join(&text)).find(|path| path.exists());
+            let found = folders(ground, stage, kind)
+                .iter()
+                .map(|dir| dir.join(&text))
+                .find(|path| path.exists());
             return found.into_iter().collect();
         }
-        let found = fixed_parts(&text).map(|parts| self.files_matching(&parts, &dedicated_dirs(kind, ground, stage))).unwrap_or_default();
+        let found = fixed_parts(&text)
+            .map(|parts| self.files_matching(&parts, &dedicated_dirs(kind, ground, stage)))
+            .unwrap_or_default();
         self.names.open |= found.is_empty();
         found
     }
 
-    /// Returns the YAML and JSON files in `dirs` whose relative paths consist of `parts` with anything between them.
+    /// Returns the YAML and JSON files in `dirs` whose relative paths consist of `parts` with
+    /// anything between them.
     fn files_matching(&self, parts: &[String], dirs: &[PathBuf]) -> Vec<PathBuf> {
         let mut found: Vec<PathBuf> = Vec::new();
         for dir in dirs {
             let deep = parts.iter().any(|part| part.contains('/'));
-            let files = files_below(dir).into_iter().filter(|path| deep || path.parent() == Some(dir));
-            let fits = |path: &PathBuf| path.strip_prefix(dir).ok().and_then(Path::to_str).is_some_and(|name| matches(name, parts));
+            let files =
+                files_below(dir).into_iter().filter(|path| deep || path.parent() == Some(dir));
+            let fits = |path: &PathBuf| {
+                path.strip_prefix(dir)
+                    .ok()
+                    .and_then(Path::to_str)
+                    .is_some_and(|name| matches(name, parts))
+            };
             found.extend(files.filter(fits));
         }
         found
@@ -425,9 +495,13 @@ impl<'a> Walk<'a> {
 pub(super) fn with_folders(text: &str, ground: &SearchPath, stage: &PlayScope) -> String {
     let mut text = text.to_owned();
     let role = ground.role.as_ref().map(|role| role.path.display().to_string());
-    for (name, folder) in [("playbook_dir", Some(stage.dir.display().to_string())), ("role_path", role)] {
+    for (name, folder) in
+        [("playbook_dir", Some(stage.dir.display().to_string())), ("role_path", role)]
+    {
         for written in [format!("{{{{ {name} }}}}"), format!("{{{{{name}}}}}")] {
-            text = folder.iter().fold(text, |text, folder| text.replace(&written, if folder.is_empty() { "." } else { folder }));
+            text = folder.iter().fold(text, |text, folder| {
+                text.replace(&written, if folder.is_empty() { "." } else { folder })
+            });
         }
     }
     text
@@ -445,7 +519,11 @@ fn dedicated_dirs(kind: &str, ground: &SearchPath, stage: &PlayScope) -> Vec<Pat
 
 /// Returns true if a document is a list of tasks rather than plays.
 fn holds_tasks(document: &Node) -> bool {
-    let is_play = |node: &Node| ["hosts", "import_playbook", "ansible.builtin.import_playbook"].iter().any(|key| node.get(key).is_some());
+    let is_play = |node: &Node| {
+        ["hosts", "import_playbook", "ansible.builtin.import_playbook"]
+            .iter()
+            .any(|key| node.get(key).is_some())
+    };
     document.as_list().is_some_and(|items| !items.is_empty() && !items.iter().any(is_play))
 }
 
@@ -500,7 +578,11 @@ fn fixed_parts(text: &str) -> Option<Vec<String>> {
 /// Returns true if a name consists of these parts with anything between them.
 fn matches(name: &str, parts: &[String]) -> bool {
     let [first, middle @ .., last] = parts else { return false };
-    let Some(mut rest) = name.strip_prefix(first.as_str()).and_then(|rest| rest.strip_suffix(last.as_str())) else { return false };
+    let Some(mut rest) =
+        name.strip_prefix(first.as_str()).and_then(|rest| rest.strip_suffix(last.as_str()))
+    else {
+        return false;
+    };
     for part in middle {
         match rest.find(part.as_str()) {
             Some(at) => rest = &rest[at + part.len()..],
@@ -525,11 +607,14 @@ pub(super) fn files_below(dir: &Path) -> Vec<PathBuf> {
     found
 }
 
-/// Returns true if a file ends in `.yml`, `.yaml` or `.json` or has no extension, and is neither hidden nor a `~` backup.
+/// Returns true if a file ends in `.yml`, `.yaml` or `.json` or has no extension, and is neither
+/// hidden nor a `~` backup.
 fn is_data_file(path: &Path) -> bool {
     let name = path.file_name().and_then(|name| name.to_str()).unwrap_or(".");
     let plain = !name.starts_with('.') && !name.ends_with('~');
-    plain && (!name.contains('.') || [".yml", ".yaml", ".json"].iter().any(|ending| name.ends_with(ending)))
+    plain
+        && (!name.contains('.')
+            || [".yml", ".yaml", ".json"].iter().any(|ending| name.ends_with(ending)))
 }
 
 #[cfg(test)]

@@ -19,7 +19,10 @@ const USAGE: u8 = 2;
 const OPTIONS: u8 = 5;
 /// Returns the `verbosity` setting, which `-v` adds to, or 0.
 fn configured_verbosity(config: &Config) -> u8 {
-    config.text("ANSIBLE_VERBOSITY", "defaults", "verbosity").and_then(|text| text.trim().parse().ok()).unwrap_or_default()
+    config
+        .text("ANSIBLE_VERBOSITY", "defaults", "verbosity")
+        .and_then(|text| text.trim().parse().ok())
+        .unwrap_or_default()
 }
 
 /// The version that these programs print.

@@ -5,7 +5,10 @@ use super::confirm::{self, agreed, confirmed};
 use super::exit::Done;
 use super::plan::{code, commit_line, observed};
 use super::saved::{self, ReviewedPlan};
-use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions, PruneOptions, TargetOptions};
+use super::setup::options::{
+    ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions, PruneOptions,
+    TargetOptions,
+};
 use super::setup::session::{Session, runtime};
 use crate::apply::{HostExit, Prune, Run};
 use crate::event::{Observer, Observers};
@@ -23,7 +26,9 @@ use crate::report::plan::{html, settled, text};
 use crate::report::resume_hint;
 use crate::report::terminal::Terminal;
 use indexmap::IndexMap;
-use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INTERRUPTED, EXIT_STALE, EXIT_UNREACHABLE, Kind};
+use language::diagnostic::{
+    Diagnostic, EXIT_DONE, EXIT_INTERRUPTED, EXIT_STALE, EXIT_UNREACHABLE, Kind,
+};
 use language::files::checkout;
 use language::files::trust::doubt;
 use std::collections::BTreeSet;
@@ -42,16 +47,18 @@ Examples:
 
 /// Plan changes, ask for confirmation, and apply them.
 ///
-/// After you confirm, a change that was not in the plan is shown and needs its own confirmation. If there is no terminal to prompt on,
-/// changes are applied without confirmation, as with `--yes`.
+/// After you confirm, a change that was not in the plan is shown and needs its own confirmation. If
+/// there is no terminal to prompt on, changes are applied without confirmation, as with `--yes`.
 ///
-/// To apply exactly what was reviewed, pass a saved plan (`engine plan --out FILE`) instead of playbooks. If an input file has changed
-/// since the plan was saved, nothing is applied. A host that no longer matches the plan is left unchanged, and a change that is not in
-/// the plan is refused before it is made.
+/// To apply exactly what was reviewed, pass a saved plan (`engine plan --out FILE`) instead of
+/// playbooks. If an input file has changed since the plan was saved, nothing is applied. A host
+/// that no longer matches the plan is left unchanged, and a change that is not in the plan is
+/// refused before it is made.
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct Apply {
-    /// Show the plan without applying it, like `engine plan`; for a saved plan, only check that it is not stale
+    /// Show the plan without applying it, like `engine plan`; for a saved plan, only check that it
+    /// is not stale
     #[arg(short = 'C', long)]
     check: bool,
     /// Show diffs of the applied changes
@@ -60,10 +67,12 @@ pub(super) struct Apply {
     /// Write an HTML report of the run, including a timeline
     #[arg(long, value_name = "FILE")]
     report: Option<PathBuf>,
-    /// Apply immediately, without showing a plan or asking for confirmation (implied if there is no terminal)
+    /// Apply immediately, without showing a plan or asking for confirmation (implied if there is no
+    /// terminal)
     #[arg(short = 'y', long, overrides_with = "yes")]
     yes: bool,
-    /// Resume the last interrupted apply of these playbooks; completed tasks are checked but not repeated
+    /// Resume the last interrupted apply of these playbooks; completed tasks are checked but not
+    /// repeated
     #[arg(long)]
     resume: bool,
     /// Take over this run from a controller that has died (used by `engine serve`)
@@ -91,7 +100,12 @@ pub(super) struct Apply {
 
 impl Apply {
     /// Creates an apply of these playbooks with default options.
-    pub(super) fn of(playbook: PlaybookOptions, hosts: InventoryOptions, connection: ConnectionOptions, yes: bool) -> Apply {
+    pub(super) fn of(
+        playbook: PlaybookOptions,
+        hosts: InventoryOptions,
+        connection: ConnectionOptions,
+        yes: bool,
+    ) -> Apply {
         Apply {
             check: false,
             diff: false,
@@ -120,7 +134,12 @@ impl Apply {
 
     /// Applies playbooks directly, without a saved plan.
     fn apply_playbooks(&self) -> Done {
-        let mut session = Session::open(&self.hosts, &self.playbook, &self.connection, self.diff || self.report.is_some())?;
+        let mut session = Session::open(
+            &self.hosts,
+            &self.playbook,
+            &self.connection,
+            self.diff || self.report.is_some(),
+        )?;
         session.wait_for_others(self.lock_timeout);
         session.aim(&self.target.target)?;
         session.prune(self.prune.asked())?;
@@ -134,10 +153,14 @@ impl Apply {
             if !self.check {
                 session.seal(Arc::new(Fingerprinter::ephemeral(saved::random_key()?)));
             }
-            let ((plan, unreported), run) = observed(&session, &self.profile.only_if(self.check), |plan, extras| {
-                print(&(text::styled(&plan, Style::stdout(session.verbosity > 0)) + &commit_line(&extras)));
-                Ok((plan, extras.unreported.unwrap_or_default()))
-            })?;
+            let ((plan, unreported), run) =
+                observed(&session, &self.profile.only_if(self.check), |plan, extras| {
+                    print(
+                        &(text::styled(&plan, Style::stdout(session.verbosity > 0))
+                            + &commit_line(&extras)),
+                    );
+                    Ok((plan, extras.unreported.unwrap_or_default()))
+                })?;
             let code = code(&run);
             if self.check || !plan.totals().any() {
                 return Ok(code);
@@ -146,7 +169,9 @@ impl Apply {
                 EXIT_DONE => "Apply these changes?",
                 EXIT_UNREACHABLE => "Apply these changes to the hosts that can be reached?",
                 _ => {
-                    tell("\nNothing was changed, since the plan failed. With `--yes` all is done that comes before the failure.\n");
+                    tell(
+                        "\nNothing was changed, since the plan failed. With `--yes` all is done that comes before the failure.\n",
+                    );
                     return Ok(code);
                 }
             };
@@ -169,7 +194,10 @@ impl Apply {
             if gone.is_empty() || !gone.iter().all(|worker| lost.insert(worker.clone())) {
                 break;
             }
-            tell(&format!("\nConnections were lost with {}. The run goes on where others can take over.\n\n", gone.join(", ")));
+            tell(&format!(
+                "\nConnections were lost with {}. The run goes on where others can take over.\n\n",
+                gone.join(", ")
+            ));
             session.resume();
             done = self.change(&session, reviewed.clone(), &[]);
         }
@@ -195,13 +223,19 @@ impl Apply {
 
     /// Returns the saved plan, if one was passed instead of playbooks.
     fn plan_file(&self) -> Result<Option<&Path>, Vec<Diagnostic>> {
-        let files: Vec<&PathBuf> = self.playbook.playbooks.iter().filter(|path| is_saved(path)).collect();
+        let files: Vec<&PathBuf> =
+            self.playbook.playbooks.iter().filter(|path| is_saved(path)).collect();
         match (files.as_slice(), self.playbook.playbooks.len()) {
             ([], _) => Ok(None),
             ([only], 1) => Ok(Some(only.as_path())),
             ([first, ..], _) => {
-                let error = Diagnostic::input(format!("the saved plan `{}` must be the only argument", first.display()));
-                Err(vec![error.hint("apply plans one by one: the second must be made after the first was applied")])
+                let error = Diagnostic::input(format!(
+                    "the saved plan `{}` must be the only argument",
+                    first.display()
+                ));
+                Err(vec![error.hint(
+                    "apply plans one by one: the second must be made after the first was applied",
+                )])
             }
         }
     }
@@ -209,32 +243,54 @@ impl Apply {
     /// Applies exactly the saved plan at `path`: checks that it is not stale, asks for
     /// confirmation, marks the file as applied, and stops each host that deviates from the plan.
     fn apply_saved_plan(&self, path: &Path) -> Done {
-        for (option, given) in [("--prune", self.prune.asked().is_some()), ("--target", !self.target.target.is_empty())] {
+        for (option, given) in [
+            ("--prune", self.prune.asked().is_some()),
+            ("--target", !self.target.target.is_empty()),
+        ] {
             if given {
-                let error = Diagnostic::input(format!("`{option}` cannot be given with a saved plan"));
-                return Err(vec![error.hint(format!("the plan holds it: `engine plan {option} … --out FILE`"))]);
+                let error =
+                    Diagnostic::input(format!("`{option}` cannot be given with a saved plan"));
+                return Err(vec![
+                    error.hint(format!("the plan holds it: `engine plan {option} … --out FILE`")),
+                ]);
             }
         }
         if let Some(doubt) = doubt(path)
-            && !confirmed(&format!("{doubt}: it decides what is done. Take it for what was reviewed?"))
+            && !confirmed(&format!(
+                "{doubt}: it decides what is done. Take it for what was reviewed?"
+            ))
         {
-            let error = Diagnostic::input(format!("{doubt}, and decides what would be done")).note("nothing was changed");
-            return Err(vec![error.hint("look at it with `engine show`, then apply a copy of your own: `cp` makes one")]);
+            let error = Diagnostic::input(format!("{doubt}, and decides what would be done"))
+                .note("nothing was changed");
+            return Err(vec![error.hint(
+                "look at it with `engine show`, then apply a copy of your own: `cp` makes one",
+            )]);
         }
-        let ReviewedPlan { saved, extras, plan, mut session, stale } =
-            saved::review(path, self.resume || self.take_over.is_some(), &self.hosts, &self.playbook, &self.connection)?;
+        let ReviewedPlan { saved, extras, plan, mut session, stale } = saved::review(
+            path,
+            self.resume || self.take_over.is_some(),
+            &self.hosts,
+            &self.playbook,
+            &self.connection,
+        )?;
         session.wait_for_others(self.lock_timeout);
         self.take_over.iter().for_each(|run| session.take_over(run));
         session.hand_over();
         let prune = PruneOptions::of(&saved.command).asked();
-        session.prune(prune.map(|prune| Prune { reviewed: Some(Arc::new(Prune::reviewed(&plan))), ..prune }))?;
+        session.prune(
+            prune.map(|prune| Prune { reviewed: Some(Arc::new(Prune::reviewed(&plan))), ..prune }),
+        )?;
         let hosts = saved.plan.hosts().len();
         if self.check || stale.len() == hosts {
             return Ok(if stale.is_empty() { EXIT_DONE } else { EXIT_STALE });
         }
         if self.needs_confirmation() {
             print(&(text::render(&plan, Paint::stdout()) + &commit_line(&extras)));
-            if !agreed("Apply these changes?", &plan, extras.unreported.as_deref().unwrap_or_default())? {
+            if !agreed(
+                "Apply these changes?",
+                &plan,
+                extras.unreported.as_deref().unwrap_or_default(),
+            )? {
                 tell("Nothing was changed.\n");
                 return Ok(EXIT_INTERRUPTED);
             }
@@ -242,17 +298,24 @@ impl Apply {
         // Mark the plan as applied before making any change, so that it cannot be reused whatever
         // the outcome.
         let applied_by = Some(crate::remote::somebody());
-        let used = Saved { applied: Some(crate::plan::saved::now()), applied_by, digest: None, ..saved };
+        let used =
+            Saved { applied: Some(crate::plan::saved::now()), applied_by, digest: None, ..saved };
         used.write_with(&checkout::typed(path), &extras).map_err(|e| vec![*e])?;
-        let unreported = extras.unreported.as_deref().map(|unreported| used.unreported_here(unreported));
-        let done = self.change(&session, Some(Reviewed { plan, unreported, is_interactive: false }), &stale);
+        let unreported =
+            extras.unreported.as_deref().map(|unreported| used.unreported_here(unreported));
+        let done = self.change(
+            &session,
+            Some(Reviewed { plan, unreported, is_interactive: false }),
+            &stale,
+        );
         let whole = match &done {
             Ok(code) => *code == EXIT_DONE,
             // Someone else has already applied this plan.
             Err(errors) => errors.iter().any(|error| error.kind == Kind::Applied),
         };
         if whole {
-            used.write_with(&checkout::typed(path), &Extras { whole: true, ..extras }).map_err(|e| vec![*e])?;
+            used.write_with(&checkout::typed(path), &Extras { whole: true, ..extras })
+                .map_err(|e| vec![*e])?;
         }
         done
     }
@@ -267,7 +330,11 @@ impl Apply {
                 // These warnings were already shown before the confirmation prompt.
                 live.skip_warnings(&plan.warnings);
             }
-            Arc::new(Guard::checking_ahead(plan, unreported, is_interactive.then(|| confirm::unreviewed_changes(live.clone()))))
+            Arc::new(Guard::checking_ahead(
+                plan,
+                unreported,
+                is_interactive.then(|| confirm::unreviewed_changes(live.clone())),
+            ))
         });
         let profiler = self.profile.profiler(session.opened);
         let mut observers: Vec<Arc<dyn Observer>> = vec![recorder.clone(), live.clone()];
@@ -291,7 +358,12 @@ impl Apply {
             // hosts half changed.
             let _hangup = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::hangup());
             let finishing = Arc::new(tokio::sync::Mutex::new(()));
-            let watch = tokio::spawn(watch(run.clone(), live.clone(), interrupted.clone(), finishing.clone()));
+            let watch = tokio::spawn(watch(
+                run.clone(),
+                live.clone(),
+                interrupted.clone(),
+                finishing.clone(),
+            ));
             let done = carry_out(&run, &session.playbooks).await;
             let _finishing = finishing.lock().await;
             watch.abort();
@@ -301,7 +373,9 @@ impl Apply {
         if self.diff {
             print(&text::changes(&recorder.plan(), Paint::stdout()));
         }
-        if let Some(so) = guard.as_ref().and_then(|guard| settled::told(guard.saved(), &recorder.plan())) {
+        if let Some(so) =
+            guard.as_ref().and_then(|guard| settled::told(guard.saved(), &recorder.plan()))
+        {
             tell(&format!("{so}\n"));
         }
         if done.is_ok() || !run.progress.counts().is_empty() {
@@ -312,7 +386,13 @@ impl Apply {
             report(path, session, &recorder.plan(), timeline.timed())?;
         }
         if let Some(hearing) = hearing {
-            hearing.end(&run.progress.counts().into_iter().map(|(host, counts, _)| (host, counts)).collect::<Vec<_>>());
+            hearing.end(
+                &run.progress
+                    .counts()
+                    .into_iter()
+                    .map(|(host, counts, _)| (host, counts))
+                    .collect::<Vec<_>>(),
+            );
         }
         self.profile.tell(profiler.as_deref(), &run)?;
         done?;
@@ -339,9 +419,16 @@ struct Reviewed {
 /// Prints, for each host that was stopped, how it deviated from the plan.
 fn report_deviations(guard: &Guard) {
     let mut by_host: IndexMap<String, Vec<Deviation>> = IndexMap::new();
-    guard.found().into_iter().for_each(|deviation| by_host.entry(deviation.host.clone()).or_default().push(deviation));
+    guard
+        .found()
+        .into_iter()
+        .for_each(|deviation| by_host.entry(deviation.host.clone()).or_default().push(deviation));
     for (host, deviations) in by_host {
-        saved::tell_deviations(&host, &deviations, "was stopped before a change that is not in the plan");
+        saved::tell_deviations(
+            &host,
+            &deviations,
+            "was stopped before a change that is not in the plan",
+        );
     }
 }
 
@@ -351,7 +438,10 @@ fn report_deviations(guard: &Guard) {
 /// # Errors
 /// Returns input errors, or an error for the hosts on which the run caused or would have caused a
 /// lockout.
-pub(super) async fn carry_out(run: &Arc<Run>, playbooks: &[PathBuf]) -> Result<(), Vec<Diagnostic>> {
+pub(super) async fn carry_out(
+    run: &Arc<Run>,
+    playbooks: &[PathBuf],
+) -> Result<(), Vec<Diagnostic>> {
     let done = run.playbooks(playbooks).await;
     let mut pending = None;
     if done.is_ok() {
@@ -367,9 +457,15 @@ pub(super) async fn carry_out(run: &Arc<Run>, playbooks: &[PathBuf]) -> Result<(
     done.and(open)
 }
 
-/// Handles signals during an apply. After the first Ctrl-C, no further task starts. A second one, or SIGTERM, checks for a lockout, prints
-/// the summary and exits the process. The caller must lock `finishing` before it ends the run itself, or it could cut that check short.
-async fn watch(run: Arc<Run>, live: Arc<Live>, interrupted: Arc<AtomicBool>, finishing: Arc<tokio::sync::Mutex<()>>) {
+/// Handles signals during an apply. After the first Ctrl-C, no further task starts. A second one,
+/// or SIGTERM, checks for a lockout, prints the summary and exits the process. The caller must lock
+/// `finishing` before it ends the run itself, or it could cut that check short.
+async fn watch(
+    run: Arc<Run>,
+    live: Arc<Live>,
+    interrupted: Arc<AtomicBool>,
+    finishing: Arc<tokio::sync::Mutex<()>>,
+) {
     let why = tokio::select! {
         () = wait_for_sigterm() => "Ended by SIGTERM.\n",
         () = wait_for_second_ctrl_c(&run, &interrupted) => "",
@@ -379,7 +475,8 @@ async fn watch(run: Arc<Run>, live: Arc<Live>, interrupted: Arc<AtomicBool>, fin
     // A deliberately stopped run must not be resumed by a standby controller. The timeout covers an
     // unreachable bus.
     let _ = tokio::time::timeout(std::time::Duration::from_secs(2), run.forget_on_bus()).await;
-    // Hosts keep access changes when the controller goes away, so this is the last chance to undo a lockout.
+    // Hosts keep access changes when the controller goes away, so this is the last chance to undo a
+    // lockout.
     if run.has_unchecked_access() {
         tell("Checking that hosts still accept logins. Interrupt again to skip the check.\n");
     }
@@ -406,7 +503,9 @@ async fn wait_for_second_ctrl_c(run: &Arc<Run>, interrupted: &AtomicBool) {
     run.stop();
     let stopped = run.clone();
     tokio::spawn(async move { stopped.forget_on_bus().await });
-    tell("Interrupted: what runs comes to its end, nothing further starts. Again to end at once.\n");
+    tell(
+        "Interrupted: what runs comes to its end, nothing further starts. Again to end at once.\n",
+    );
     if tokio::signal::ctrl_c().await.is_err() {
         std::future::pending().await
     }
@@ -422,13 +521,16 @@ async fn wait_for_sigterm() {
 
 /// Returns the final summary: what was done, what remains, and how to resume.
 fn summary(run: &Run, live: &Live) -> String {
-    let counts: Vec<_> = run.progress.counts().into_iter().map(|(host, counts, _)| (host, counts)).collect();
+    let counts: Vec<_> =
+        run.progress.counts().into_iter().map(|(host, counts, _)| (host, counts)).collect();
     // With `--target`, the tasks that were not selected are not unfinished work.
     let undone = if run.settings.aims.is_empty() { run.progress.undone() } else { Vec::new() };
     let undone = resume_hint::render(&undone, Paint::stderr());
     let way = match counts.iter().any(|(_, counts)| counts.failed > 0) {
         _ if undone.is_empty() => "",
-        true => "The same command with `--resume` tries again what failed, and goes on from there.\n",
+        true => {
+            "The same command with `--resume` tries again what failed, and goes on from there.\n"
+        }
         false => "The same command with `--resume` goes on from there.\n",
     };
     let left = crate::report::plan::leftovers::told(&run.left())
@@ -438,8 +540,14 @@ fn summary(run: &Run, live: &Live) -> String {
 }
 
 /// Writes the HTML report of an apply, readable only by its owner.
-fn report(path: &Path, session: &Session, plan: &crate::plan::Plan, timeline: Timed) -> Result<(), Vec<Diagnostic>> {
-    let playbooks: Vec<String> = session.playbooks.iter().map(|path| path.display().to_string()).collect();
+fn report(
+    path: &Path,
+    session: &Session,
+    plan: &crate::plan::Plan,
+    timeline: Timed,
+) -> Result<(), Vec<Diagnostic>> {
+    let playbooks: Vec<String> =
+        session.playbooks.iter().map(|path| path.display().to_string()).collect();
     let about = format!(
         "{} on {}; engine {}, {}",
         playbooks.join(", "),
@@ -447,7 +555,13 @@ fn report(path: &Path, session: &Session, plan: &crate::plan::Plan, timeline: Ti
         env!("CARGO_PKG_VERSION"),
         crate::plan::saved::now()
     );
-    let page = html::Page { plan, about, graph: super::graph::small(session), timeline: Some(timeline) }.render();
-    language::files::write::private(&checkout::typed(path), page.as_bytes())
-        .map_err(|e| vec![Diagnostic::new(Kind::System, format!("cannot write the report `{}`", path.display())).note(e.to_string())])
+    let page =
+        html::Page { plan, about, graph: super::graph::small(session), timeline: Some(timeline) }
+            .render();
+    language::files::write::private(&checkout::typed(path), page.as_bytes()).map_err(|e| {
+        vec![
+            Diagnostic::new(Kind::System, format!("cannot write the report `{}`", path.display()))
+                .note(e.to_string()),
+        ]
+    })
 }

@@ -6,15 +6,17 @@ pub(super) mod enroll;
 use super::exit::Done;
 use super::setup::session::runtime;
 use crate::report::output::{print, tell};
-use crate::transport::bus::{BusAddress, BusFolder, Reach, WorkerOptions, checked_name, permissions, serve};
+use crate::transport::bus::{
+    BusAddress, BusFolder, Reach, WorkerOptions, checked_name, permissions, serve,
+};
 use language::diagnostic::EXIT_DONE;
 use std::path::PathBuf;
 
 /// Run a worker that connects to hosts on behalf of controllers.
 ///
-/// The worker opens an outbound connection to a NATS server. When a trusted controller requests it, the worker logs in to hosts using this
-/// machine's SSH keys, agent and configuration. A controller that runs `engine apply --bus URL` therefore needs no direct network access to
-/// those hosts.
+/// The worker opens an outbound connection to a NATS server. When a trusted controller requests it,
+/// the worker logs in to hosts using this machine's SSH keys, agent and configuration. A controller
+/// that runs `engine apply --bus URL` therefore needs no direct network access to those hosts.
 #[derive(Debug, clap::Args)]
 pub(super) struct Worker {
     #[command(flatten)]
@@ -27,13 +29,16 @@ pub(super) struct Worker {
 /// Options for connecting to the message bus.
 #[derive(Debug, clap::Args)]
 pub(super) struct Place {
-    /// NATS server URL, such as `nats://bus.example.org:4222`; separate the servers of a cluster with commas
+    /// NATS server URL, such as `nats://bus.example.org:4222`; separate the servers of a cluster
+    /// with commas
     #[arg(long = "bus", value_name = "URL", env = "ENGINE_BUS", hide_env_values = true)]
     pub(super) servers: String,
-    /// Directory containing this machine's bus key and its list of trusted controllers [default: ~/.config/engine/bus]
+    /// Directory containing this machine's bus key and its list of trusted controllers [default:
+    /// ~/.config/engine/bus]
     #[arg(long = "bus-folder", value_name = "DIR", env = "ENGINE_BUS_FOLDER")]
     pub(super) folder: Option<PathBuf>,
-    /// Name on the bus, which controllers use to look up this machine's key [default: this machine's hostname]
+    /// Name on the bus, which controllers use to look up this machine's key [default: this
+    /// machine's hostname]
     #[arg(long, value_name = "NAME")]
     pub(super) name: Option<String>,
 }
@@ -47,7 +52,8 @@ pub(super) struct Bus {
 
 #[derive(Debug, clap::Subcommand)]
 enum What {
-    /// Print this machine's name and public key for other machines' trust lists, generating a key if needed
+    /// Print this machine's name and public key for other machines' trust lists, generating a key
+    /// if needed
     Key {
         /// Directory containing the key [default: ~/.config/engine/bus]
         #[arg(long = "bus-folder", value_name = "DIR", env = "ENGINE_BUS_FOLDER")]
@@ -74,7 +80,9 @@ pub(super) fn work(place: Place, reach: Reach) -> Done {
         let name = name.clone();
         move || tell(&format!("`{name}` waits for controllers\n"))
     };
-    runtime()?.block_on(serve(WorkerOptions { address, name, reach }, ready)).map_err(|error| vec![*error])?;
+    runtime()?
+        .block_on(serve(WorkerOptions { address, name, reach }, ready))
+        .map_err(|error| vec![*error])?;
     Ok(EXIT_DONE)
 }
 
@@ -89,7 +97,8 @@ impl Bus {
                 tell(
                     "This line belongs into the file `workers` of each controller, if this is a worker, and into `controllers` of each worker, if it is a controller.\n",
                 );
-                let [workers, controllers] = ["workers", "controllers"].map(|file| folder.file(file).display().to_string());
+                let [workers, controllers] =
+                    ["workers", "controllers"].map(|file| folder.file(file).display().to_string());
                 tell(&format!("Here, these files are {workers} and {controllers}.\n"));
             }
             What::Permissions => print(permissions()),

@@ -13,37 +13,61 @@ use language::diagnostic::{Diagnostic, Kind};
 use std::io::IsTerminal;
 use std::sync::{Arc, Mutex};
 
-/// Asks a question on the terminal, and returns true only for the answer `yes`. Returns false if there is no terminal.
+/// Asks a question on the terminal, and returns true only for the answer `yes`. Returns false if
+/// there is no terminal.
 pub(super) fn confirmed(question: &str) -> bool {
     // Read from the terminal rather than stdin, because piped input may be meant for another
     // program.
-    let accepted = if std::io::stdin().is_terminal() { "Only `yes`" } else { "Only `yes`, typed here," };
-    let answer = Terminal::open().and_then(|terminal| terminal.ask(&format!("\n{question} {accepted} is accepted: ")).ok());
+    let accepted =
+        if std::io::stdin().is_terminal() { "Only `yes`" } else { "Only `yes`, typed here," };
+    let answer = Terminal::open()
+        .and_then(|terminal| terminal.ask(&format!("\n{question} {accepted} is accepted: ")).ok());
     answer.is_some_and(|line| line.trim() == "yes")
 }
 
 /// Lists the unreported actions of a plan that was printed to stdout, and asks the user to confirm
 /// the plan. Repeats the summary if stdout is not a terminal. Fails if the plan could not be
 /// printed.
-pub(super) fn agreed(question: &str, plan: &Plan, unreported: &[Unreported]) -> Result<bool, Vec<Diagnostic>> {
+pub(super) fn agreed(
+    question: &str,
+    plan: &Plan,
+    unreported: &[Unreported],
+) -> Result<bool, Vec<Diagnostic>> {
     print(&unreported::text(unreported, plan.hosts().len(), Paint::stdout()));
     if let Some(why) = lost() {
-        let error = Diagnostic::new(Kind::System, "the plan cannot be shown, so that nobody can agree to it").note(why);
+        let error = Diagnostic::new(
+            Kind::System,
+            "the plan cannot be shown, so that nobody can agree to it",
+        )
+        .note(why);
         return Err(vec![error.note("nothing was changed")]);
     }
-    let summary = if std::io::stdout().is_terminal() { String::new() } else { format!("{}\n", text::summary(plan)) };
+    let summary = if std::io::stdout().is_terminal() {
+        String::new()
+    } else {
+        format!("{}\n", text::summary(plan))
+    };
     Ok(confirmed(&format!("{summary}{question}")))
 }
 
-/// Returns the callback that shows changes which are not in the confirmed plan, and asks whether to make them.
+/// Returns the callback that shows changes which are not in the confirmed plan, and asks whether to
+/// make them.
 pub(super) fn unreviewed_changes(live: Arc<Live>) -> Confirm {
     let one_question_at_a_time = Mutex::new(());
     Arc::new(move |task: &PlannedTask| {
         let _turn = lock(&one_question_at_a_time);
-        let play = PlannedPlay { hosts: task.hosts.keys().cloned().collect(), tasks: vec![task.clone()], ..PlannedPlay::default() };
-        let changes = text::changes(&Plan { plays: vec![play], ..Plan::default() }, Paint::stderr());
+        let play = PlannedPlay {
+            hosts: task.hosts.keys().cloned().collect(),
+            tasks: vec![task.clone()],
+            ..PlannedPlay::default()
+        };
+        let changes =
+            text::changes(&Plan { plays: vec![play], ..Plan::default() }, Paint::stderr());
         live.without_progress(|| {
-            terminal::prompt(&format!("\nThis was not in the plan that you confirmed:\n\n{}\n", changes.trim_end()));
+            terminal::prompt(&format!(
+                "\nThis was not in the plan that you confirmed:\n\n{}\n",
+                changes.trim_end()
+            ));
             confirmed("Apply it too? Otherwise this host stops here.")
         })
     })

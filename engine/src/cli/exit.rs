@@ -2,7 +2,9 @@
 
 use crate::report::output::{print, tell};
 use crate::report::paint::Paint;
-use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_INPUT, EXIT_STALE, EXIT_UNREACHABLE, Kind};
+use language::diagnostic::{
+    Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_INPUT, EXIT_STALE, EXIT_UNREACHABLE, Kind,
+};
 use std::process::ExitCode;
 
 /// Prints errors to stderr.
@@ -13,10 +15,17 @@ pub(super) fn complain(errors: &[Diagnostic]) {
 /// Returns an error if writing to stdout has failed, so that the output is incomplete.
 pub(super) fn unprinted() -> Option<Diagnostic> {
     let why = crate::report::output::lost()?;
-    Some(Diagnostic::new(Kind::System, "standard output cannot be written: what was asked for is not all there").note(why))
+    Some(
+        Diagnostic::new(
+            Kind::System,
+            "standard output cannot be written: what was asked for is not all there",
+        )
+        .note(why),
+    )
 }
 
-/// Prints clap's help or usage error, and returns the exit code: `usage` for an error, and success for help unless it could not be printed.
+/// Prints clap's help or usage error, and returns the exit code: `usage` for an error, and success
+/// for help unless it could not be printed.
 pub(super) fn explained(error: &clap::Error, usage: u8) -> ExitCode {
     let (wrong, text) = (error.use_stderr(), error.render());
     let paint = if wrong { Paint::stderr() } else { Paint::stdout() };

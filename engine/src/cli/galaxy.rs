@@ -18,8 +18,8 @@ pub(super) use requirements::{Install, places};
 
 /// Manage roles and collections, like `ansible-galaxy`.
 ///
-/// Subcommands used without `role` or `collection` apply to roles, except that `install -r FILE` installs both the roles and the
-/// collections in the file.
+/// Subcommands used without `role` or `collection` apply to roles, except that `install -r FILE`
+/// installs both the roles and the collections in the file.
 #[derive(Debug, clap::Args)]
 pub(super) struct Galaxy {
     #[command(subcommand)]
@@ -79,7 +79,8 @@ enum RoleCommand {
     Info(search::Info),
     /// Import a role from a GitHub repository into a Galaxy server
     Import(search::Import),
-    /// Manage integrations that make a Galaxy server import a role after a CI build, such as on Travis CI
+    /// Manage integrations that make a Galaxy server import a role after a CI build, such as on
+    /// Travis CI
     Setup(server_roles::Setup),
 }
 
@@ -102,7 +103,8 @@ impl Galaxy {
 }
 
 impl RoleCommand {
-    /// Runs a role subcommand. `plain` is true if the word `role` was left out; `install -r` then installs collections too.
+    /// Runs a role subcommand. `plain` is true if the word `role` was left out; `install -r` then
+    /// installs collections too.
     fn run(&self, plain: bool) -> Done {
         match self {
             RoleCommand::Install(command) => command.run(plain),

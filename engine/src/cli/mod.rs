@@ -42,8 +42,8 @@ Exit codes:
 
 /// Plan and apply configuration changes on Linux hosts.
 ///
-/// Reads Ansible inventories and playbooks, shows exactly what would change, and applies only those changes. Hosts need a shell and sshd;
-/// Python is not required.
+/// Reads Ansible inventories and playbooks, shows exactly what would change, and applies only those
+/// changes. Hosts need a shell and sshd; Python is not required.
 #[derive(Debug, Parser)]
 #[command(name = "engine", version, max_term_width = 100, arg_required_else_help = true, after_long_help = EXIT_CODES)]
 struct Cli {
@@ -51,7 +51,8 @@ struct Cli {
     command: Command,
 }
 
-// Each command's help is the doc comment of its arguments struct. A doc comment on the variant would replace it, long description included.
+// Each command's help is the doc comment of its arguments struct. A doc comment on the variant
+// would replace it, long description included.
 #[derive(Debug, Subcommand)]
 enum Command {
     Plan(plan::Plan),
@@ -100,10 +101,12 @@ enum Command {
         log: bool,
         /// Connect to this NATS server and receive tasks over the message bus instead of stdin
         ///
-        /// This option has no environment variable, because agents started by other processes would inherit it.
+        /// This option has no environment variable, because agents started by other processes would
+        /// inherit it.
         #[arg(long, value_name = "URL", conflicts_with_all = ["job", "claim", "log"])]
         bus: Option<String>,
-        /// Directory containing this machine's bus key and its list of trusted controllers [default: ~/.config/engine/bus]
+        /// Directory containing this machine's bus key and its list of trusted controllers
+        /// [default: ~/.config/engine/bus]
         #[arg(long, value_name = "DIR", requires = "bus")]
         bus_folder: Option<PathBuf>,
         /// Name of this agent on the bus [default: this machine's hostname]
@@ -112,10 +115,12 @@ enum Command {
     },
 }
 
-/// Returns true for an agent that a controller or another agent has started. It inherits `ENGINE_LOG`, but logs only if it receives `--log`.
+/// Returns true for an agent that a controller or another agent has started. It inherits
+/// `ENGINE_LOG`, but logs only if it receives `--log`.
 fn is_agent_for_controller() -> bool {
     let mut arguments = std::env::args_os().skip(1);
-    arguments.next().is_some_and(|first| first == "agent") && !arguments.any(|argument| argument.as_encoded_bytes().starts_with(b"--bus"))
+    arguments.next().is_some_and(|first| first == "agent")
+        && !arguments.any(|argument| argument.as_encoded_bytes().starts_with(b"--bus"))
 }
 
 /// Runs the program. The exit codes are defined in [`language::diagnostic`].
@@ -174,7 +179,10 @@ pub fn main() -> ExitCode {
         }
         Command::Man { folder } => match clap_mangen::generate_to(Cli::command(), &folder) {
             Ok(()) => Ok(EXIT_DONE),
-            Err(e) => Err(vec![Diagnostic::new(Kind::System, format!("cannot write into `{}`", folder.display())).note(e.to_string())]),
+            Err(e) => Err(vec![
+                Diagnostic::new(Kind::System, format!("cannot write into `{}`", folder.display()))
+                    .note(e.to_string()),
+            ]),
         },
         Command::Agent { job: true, .. } => return ::modules::agent::job(),
         Command::Agent { claim, log, .. } => {

@@ -58,14 +58,18 @@ pub(in crate::cli) enum Known {
 impl Known {
     /// Returns all built-in modules and documented controller actions, sorted by name.
     pub(in crate::cli) fn all() -> Vec<Known> {
-        let mut all: Vec<Known> = MODULES.iter().map(Known::Module).chain(documented().map(Known::Action)).collect();
+        let mut all: Vec<Known> =
+            MODULES.iter().map(Known::Module).chain(documented().map(Known::Action)).collect();
         all.sort_by_key(|known| known.name());
         all
     }
-    /// Looks up a controller action or, failing that, a module by its short or fully qualified name.
+    /// Looks up a controller action or, failing that, a module by its short or fully qualified
+    /// name.
     pub(in crate::cli) fn named(name: &str) -> Option<Known> {
         let short = crate::playbook::short_name(name);
-        controller_actions::find(short).map(Known::Action).or_else(|| find(short).map(Known::Module))
+        controller_actions::find(short)
+            .map(Known::Action)
+            .or_else(|| find(short).map(Known::Module))
     }
     pub(in crate::cli) fn name(self) -> &'static str {
         match self {
@@ -113,7 +117,9 @@ impl Modules {
             ([known], _) => known.page(format),
             (all, Format::Text) => list(all),
             (all, Format::Json) => pretty(&all.iter().map(|known| known.json()).collect()),
-            (all, Format::Markdown) => markdown::index(all.iter().map(|known| (known.name(), first_sentence(known.doc())))),
+            (all, Format::Markdown) => {
+                markdown::index(all.iter().map(|known| (known.name(), first_sentence(known.doc()))))
+            }
         });
         Ok(EXIT_DONE)
     }
@@ -121,12 +127,19 @@ impl Modules {
 
 /// Writes a page for each module, plus an index for Markdown.
 fn write(folder: &Path, named: &[Known], format: Format) -> Done {
-    let failed = |path: &Path, why: std::io::Error| vec![Diagnostic::input(format!("cannot write {}: {why}", path.display()))];
+    let failed = |path: &Path, why: std::io::Error| {
+        vec![Diagnostic::input(format!("cannot write {}: {why}", path.display()))]
+    };
     std::fs::create_dir_all(folder).map_err(|why| failed(folder, why))?;
-    let mut pages: Vec<(PathBuf, String)> =
-        named.iter().map(|known| (folder.join(format!("{}.{}", known.name(), format.ending())), known.page(format))).collect();
+    let mut pages: Vec<(PathBuf, String)> = named
+        .iter()
+        .map(|known| {
+            (folder.join(format!("{}.{}", known.name(), format.ending())), known.page(format))
+        })
+        .collect();
     if format == Format::Markdown {
-        let index = markdown::index(named.iter().map(|known| (known.name(), first_sentence(known.doc()))));
+        let index =
+            markdown::index(named.iter().map(|known| (known.name(), first_sentence(known.doc()))));
         pages.push((folder.join("README.md"), index));
     }
     for (path, text) in &pages {
@@ -177,7 +190,8 @@ pub(in crate::cli) fn first_sentence(doc: &str) -> String {
 
 /// Formats a module's reference page as text: description, arguments and examples.
 fn reference(module: &Module) -> String {
-    let mut out = format!("{}.{}\n\n{}\n\nArguments:\n", module.collection, module.name, module.doc.trim());
+    let mut out =
+        format!("{}.{}\n\n{}\n\nArguments:\n", module.collection, module.name, module.doc.trim());
     describe((module.arguments)(), 2, &mut out);
     if !module.examples.is_empty() {
         out.push_str("\nExamples:\n");
@@ -192,7 +206,8 @@ fn reference(module: &Module) -> String {
     out
 }
 
-/// Appends each public argument to `out` with its type, default, choices and description, and its suboptions indented below it.
+/// Appends each public argument to `out` with its type, default, choices and description, and its
+/// suboptions indented below it.
 fn describe(arguments: &[Argument], indent: usize, out: &mut String) {
     for argument in arguments.iter().filter(|a| !a.name.starts_with('_')) {
         let mut notes = vec![argument.kind.to_string()];
@@ -221,7 +236,10 @@ fn describe(arguments: &[Argument], indent: usize, out: &mut String) {
 fn default(written: &str, choices: &[&str]) -> String {
     let plain = |word: &str| word.to_lowercase().replace(['-', '_', '.'], "");
     // Show a single-item list as the item, which tasks may also write.
-    let one = written.strip_prefix("vec![").and_then(|list| list.strip_suffix(']')).filter(|list| !list.is_empty());
+    let one = written
+        .strip_prefix("vec![")
+        .and_then(|list| list.strip_suffix(']'))
+        .filter(|list| !list.is_empty());
     let written = one.unwrap_or(written);
     if written.contains('"') {
         return written.split('"').skip(1).step_by(2).collect::<Vec<_>>().join(",");
@@ -229,7 +247,8 @@ fn default(written: &str, choices: &[&str]) -> String {
     if let Some(bits) = written.split("0o").nth(1) {
         return format!("0{}", bits.trim_end_matches(')'));
     }
-    let (kind, last) = written.rsplit_once("::").map_or(("", written), |(kind, last)| (kind.trim(), last.trim()));
+    let (kind, last) =
+        written.rsplit_once("::").map_or(("", written), |(kind, last)| (kind.trim(), last.trim()));
     match last {
         "new()" | "default()" if kind.ends_with("Map") => "{}".into(),
         "new()" if kind.ends_with("Vec") => "[]".into(),
@@ -240,7 +259,9 @@ fn default(written: &str, choices: &[&str]) -> String {
         word => {
             let name = plain(word);
             let same = choices.iter().find(|c| plain(c) == name);
-            let near = || choices.iter().find(|c| plain(c).starts_with(&name) || plain(c).ends_with(&name));
+            let near = || {
+                choices.iter().find(|c| plain(c).starts_with(&name) || plain(c).ends_with(&name))
+            };
             same.or_else(near).map_or_else(|| word.to_lowercase(), ToString::to_string)
         }
     }
@@ -264,7 +285,8 @@ fn described(arguments: &[Argument]) -> Vec<serde_json::Value> {
 
 fn json(module: &Module) -> serde_json::Value {
     let arguments = described((module.arguments)());
-    let examples: Vec<serde_json::Value> = module.examples.iter().filter_map(|text| serde_json::from_str(text).ok()).collect();
+    let examples: Vec<serde_json::Value> =
+        module.examples.iter().filter_map(|text| serde_json::from_str(text).ok()).collect();
     serde_json::json!({
         "name": module.name, "collection": module.collection, "aliases": module.aliases,
         "description": module.doc.trim(), "arguments": arguments, "examples": examples,

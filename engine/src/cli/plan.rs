@@ -2,7 +2,10 @@
 
 use super::exit::Done;
 use super::saved;
-use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions, PruneOptions, TargetOptions};
+use super::setup::options::{
+    ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions, PruneOptions,
+    TargetOptions,
+};
 use super::setup::session::{Session, runtime};
 use crate::apply::{HostExit, Run};
 use crate::event::{Observer, Observers};
@@ -15,7 +18,9 @@ use crate::report::paint::Paint;
 use crate::report::plan::text::Style;
 use crate::report::plan::{html, junit, markdown, text, unreported};
 use crate::transport::quote;
-use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_PENDING, EXIT_STALE, EXIT_UNREACHABLE};
+use language::diagnostic::{
+    Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_PENDING, EXIT_STALE, EXIT_UNREACHABLE,
+};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -61,7 +66,8 @@ pub(super) struct ShowOptions {
     /// Output format
     #[arg(long, value_enum, default_value_t = Format::Text)]
     format: Format,
-    /// Maximum size of `markdown` output; omitted entries are counted (pull request comments are often limited to 65,536 bytes)
+    /// Maximum size of `markdown` output; omitted entries are counted (pull request comments are
+    /// often limited to 65,536 bytes)
     #[arg(long, value_name = "BYTES", default_value_t = 65_000)]
     max_bytes: usize,
 }
@@ -88,8 +94,15 @@ impl ShowOptions {
 
     /// Prints a plan. `all` adds diff context lines and packages installed as dependencies. `graph`
     /// renders the task graph for HTML output.
-    pub(super) fn print(&self, saved: &Saved, extras: &Extras, all: bool, graph: impl FnOnce() -> Option<String>) {
-        let (unreported, host_count) = (extras.unreported.as_deref().unwrap_or_default(), saved.plan.hosts().len());
+    pub(super) fn print(
+        &self,
+        saved: &Saved,
+        extras: &Extras,
+        all: bool,
+        graph: impl FnOnce() -> Option<String>,
+    ) {
+        let (unreported, host_count) =
+            (extras.unreported.as_deref().unwrap_or_default(), saved.plan.hosts().len());
         print(&match self.format {
             Format::Text => {
                 text::styled(&saved.plan, Style::stdout(all))
@@ -99,12 +112,22 @@ impl ShowOptions {
             Format::Json => saved.text_with(extras),
             Format::Junit => junit::render(&saved.plan),
             Format::Markdown => {
-                let commits = extras.commits.sentence().map(|text| format!("\n{}\n", legible::markdown::words(&text))).unwrap_or_default();
-                let footer = unreported::markdown(unreported, host_count, self.max_bytes / 10) + &commits;
+                let commits = extras
+                    .commits
+                    .sentence()
+                    .map(|text| format!("\n{}\n", legible::markdown::words(&text)))
+                    .unwrap_or_default();
+                let footer =
+                    unreported::markdown(unreported, host_count, self.max_bytes / 10) + &commits;
                 markdown::render(&saved.plan, self.max_bytes.saturating_sub(footer.len())) + &footer
             }
             Format::Html => {
-                let about = saved::about(saved) + &extras.commits.sentence().map(|text| format!(". {text}")).unwrap_or_default();
+                let about = saved::about(saved)
+                    + &extras
+                        .commits
+                        .sentence()
+                        .map(|text| format!(". {text}"))
+                        .unwrap_or_default();
                 html::Page { plan: &saved.plan, about, graph: graph(), timeline: None }.render()
             }
         });
@@ -126,14 +149,22 @@ impl Plan {
         let sealer = (self.out.is_some() || self.show.format == Format::Json).then_some(sealer);
         sealer.iter().for_each(|sealer| session.seal(sealer.clone()));
         let (plan, run) = observed(&session, &self.profile, |plan, extras| {
-            let mut command = saved::command(&session, &self.hosts, &self.playbook, &self.connection, sealer.as_deref())?;
+            let mut command = saved::command(
+                &session,
+                &self.hosts,
+                &self.playbook,
+                &self.connection,
+                sealer.as_deref(),
+            )?;
             self.prune.save(&mut command);
             command.target.clone_from(&self.target.target);
             if self.out.is_some() {
                 saved::tell_outside(&command);
             }
             let saved = saved::of(plan, command, &key);
-            self.show.print(&saved, &extras, session.verbosity > 0 || self.diff, || super::inspection::graph::small(&session));
+            self.show.print(&saved, &extras, session.verbosity > 0 || self.diff, || {
+                super::inspection::graph::small(&session)
+            });
             self.out.as_ref().map_or(Ok(()), |path| saved.write_with(path, &extras))?;
             Ok(saved.plan)
         })?;
@@ -156,9 +187,13 @@ fn saved_message(path: &Path, plan: &crate::plan::Plan) -> String {
     } else if totals.unreachable >= hosts && !totals.any() {
         format!("Saved, but the plan reached no host: {command} changes nothing.\n")
     } else if totals.failed > 0 {
-        format!("Saved, but the plan failed: {command} makes only the changes above, and stops on each host where the plan failed.\n")
+        format!(
+            "Saved, but the plan failed: {command} makes only the changes above, and stops on each host where the plan failed.\n"
+        )
     } else if totals.unreachable > 0 {
-        format!("Saved, but the plan is incomplete: {command} makes only the changes above, and skips the unreachable hosts.\n")
+        format!(
+            "Saved, but the plan is incomplete: {command} makes only the changes above, and skips the unreachable hosts.\n"
+        )
     } else {
         format!("Saved: {command} does exactly this.\n")
     }
@@ -191,7 +226,9 @@ pub(super) fn observed<T>(
     recorder.contests().into_iter().for_each(|contest| run.warn(contest));
     let plan = crate::plan::Plan { left: run.left(), ..recorder.take_plan() };
     let commits = Commits { commit: run.commit.get(), last_applied: run.last_commits() };
-    let shown = done.and_then(|()| show(plan, Extras { unreported: Some(recorder.take_unreported()), whole: false, commits }));
+    let shown = done.and_then(|()| {
+        show(plan, Extras { unreported: Some(recorder.take_unreported()), whole: false, commits })
+    });
     tell(&live.failures());
     profile.tell(profiler.as_deref(), &run)?;
     let plan = shown?;
@@ -205,7 +242,8 @@ pub(super) fn observed<T>(
 /// unreachable host.
 pub(super) fn code(run: &Run) -> u8 {
     let counts = run.progress.counts();
-    let unreachable = counts.iter().any(|(_, c, gone)| c.unreachable > 0 && *gone == Some(HostExit::Unreachable));
+    let unreachable =
+        counts.iter().any(|(_, c, gone)| c.unreachable > 0 && *gone == Some(HostExit::Unreachable));
     let any = |why: HostExit| counts.iter().any(|(_, _, gone)| *gone == Some(why));
     match (any(HostExit::Stale), any(HostExit::Failed), unreachable) {
         (true, ..) => EXIT_STALE,

@@ -3,7 +3,10 @@
 
 use super::exit::Done;
 use super::plan::{ShowOptions, observed};
-use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions, PruneOptions, VaultOptions};
+use super::setup::options::{
+    ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions, PruneOptions,
+    VaultOptions,
+};
 use super::setup::session::{Session, runtime};
 use crate::plan::compare::{Comparison, Deviation};
 use crate::plan::fingerprint::Fingerprinter;
@@ -38,14 +41,22 @@ impl Show {
             // Add the warning to the plan itself, so that it appears even if only stdout is kept,
             // as in a pull request comment.
             saved.plan.warnings.insert(0, EDITED_MESSAGE.into());
-            let warning = Diagnostic::new(Kind::Stale, format!("the plan `{}` {EDITED_MESSAGE}", self.path.display()))
-                .hint("plan again, and review that");
+            let warning = Diagnostic::new(
+                Kind::Stale,
+                format!("the plan `{}` {EDITED_MESSAGE}", self.path.display()),
+            )
+            .hint("plan again, and review that");
             match self.show.is_text() {
                 true => print(&format!("{}\n", warning.render_warning(Paint::stdout().colour))),
                 false => tell(&warning.render_warning(Paint::stderr().colour)),
             }
         }
-        self.show.print(&saved, &Extras::read(&self.path).map_err(|e| vec![*e])?, self.verbose, || None);
+        self.show.print(
+            &saved,
+            &Extras::read(&self.path).map_err(|e| vec![*e])?,
+            self.verbose,
+            || None,
+        );
         Ok(EXIT_DONE)
     }
 }
@@ -62,8 +73,11 @@ pub(super) fn sealer() -> Result<(String, Arc<Fingerprinter>), Vec<Diagnostic>> 
 /// Generates a random key for the fingerprints of a plan, in hex.
 pub(super) fn random_key() -> Result<String, Vec<Diagnostic>> {
     let mut key = [0; 16];
-    let read = std::fs::File::open("/dev/urandom").and_then(|mut file| std::io::Read::read_exact(&mut file, &mut key));
-    read.map_err(|e| vec![Diagnostic::new(Kind::System, "cannot make a key for the plan").note(e.to_string())])?;
+    let read = std::fs::File::open("/dev/urandom")
+        .and_then(|mut file| std::io::Read::read_exact(&mut file, &mut key));
+    read.map_err(|e| {
+        vec![Diagnostic::new(Kind::System, "cannot make a key for the plan").note(e.to_string())]
+    })?;
     Ok(key.iter().map(|b| format!("{b:02x}")).collect())
 }
 
@@ -92,10 +106,24 @@ pub(super) fn of(plan: crate::plan::Plan, command: Command, key: &str) -> Saved 
 
 /// Describes a plan's origin in one line.
 pub(super) fn about(saved: &Saved) -> String {
-    let playbooks: Vec<String> = saved.command.playbooks.iter().map(|path| path.display().to_string()).collect();
-    let limit = saved.command.limit.iter().chain(&saved.command.target).cloned().collect::<Vec<_>>().join(", ");
+    let playbooks: Vec<String> =
+        saved.command.playbooks.iter().map(|path| path.display().to_string()).collect();
+    let limit = saved
+        .command
+        .limit
+        .iter()
+        .chain(&saved.command.target)
+        .cloned()
+        .collect::<Vec<_>>()
+        .join(", ");
     let limit = if limit.is_empty() { limit } else { format!(", limited to {limit}") };
-    format!("{} on {}{limit}; engine {}, {}", playbooks.join(", "), saved.command.inventory.join(", "), saved.program, saved.made)
+    format!(
+        "{} on {}{limit}; engine {}, {}",
+        playbooks.join(", "),
+        saved.command.inventory.join(", "),
+        saved.program,
+        saved.made
+    )
 }
 
 /// Returns the parts of the command line that a saved plan records.
@@ -107,9 +135,14 @@ pub(super) fn command(
     sealer: Option<&Fingerprinter>,
 ) -> Result<Command, Vec<Diagnostic>> {
     let current = std::env::current_dir().unwrap_or_default();
-    let folder = current.strip_prefix(checkout::root()).ok().filter(|folder| !folder.as_os_str().is_empty());
+    let folder =
+        current.strip_prefix(checkout::root()).ok().filter(|folder| !folder.as_os_str().is_empty());
     let lasting = |source: &String| {
-        if Path::new(source).is_absolute() { checkout::short(Path::new(source)).display().to_string() } else { source.clone() }
+        if Path::new(source).is_absolute() {
+            checkout::short(Path::new(source)).display().to_string()
+        } else {
+            source.clone()
+        }
     };
     Ok(Command {
         root: Some(here()),
@@ -123,7 +156,11 @@ pub(super) fn command(
         start_at_task: playbook.start_at_task.clone(),
         force_handlers: playbook.force_handlers,
         sensitive: playbook.sensitive.clone(),
-        extra_vars: playbook.extra_vars.iter().map(|option| extra(option, sealer)).collect::<Result<_, _>>()?,
+        extra_vars: playbook
+            .extra_vars
+            .iter()
+            .map(|option| extra(option, sealer))
+            .collect::<Result<_, _>>()?,
         user: connection.user.clone(),
         becomes: connection.becomes,
         become_user: connection.become_user.clone(),
@@ -139,11 +176,20 @@ pub(super) fn tell_outside(command: &Command) {
         Extra::File { file } => file.strip_prefix('@').map(PathBuf::from),
         Extra::Sealed { .. } => None,
     });
-    let all = command.inventory.iter().map(PathBuf::from).chain(command.playbooks.iter().cloned()).chain(extra);
+    let all = command
+        .inventory
+        .iter()
+        .map(PathBuf::from)
+        .chain(command.playbooks.iter().cloned())
+        .chain(extra);
     let outside: Vec<PathBuf> = all.filter(|path| path.is_absolute()).collect();
     if !outside.is_empty() {
-        let summary = format!("the plan can only be applied where there is {}, too", language::files::listed(&outside));
-        let warning = Diagnostic::input(summary).note("what lies outside of the project comes along with none of its clones");
+        let summary = format!(
+            "the plan can only be applied where there is {}, too",
+            language::files::listed(&outside)
+        );
+        let warning = Diagnostic::input(summary)
+            .note("what lies outside of the project comes along with none of its clones");
         tell(&warning.render_warning(Paint::stderr().colour));
     }
 }
@@ -152,10 +198,15 @@ pub(super) fn tell_outside(command: &Command) {
 /// their names and a keyed fingerprint.
 fn extra(option: &str, sealer: Option<&Fingerprinter>) -> Result<Extra, Vec<Diagnostic>> {
     if let Some(file) = option.strip_prefix('@') {
-        return Ok(Extra::File { file: format!("@{}", checkout::short(Path::new(file)).display()) });
+        return Ok(Extra::File {
+            file: format!("@{}", checkout::short(Path::new(file)).display()),
+        });
     }
     let names = crate::vars::extra_vars(option, &Vault::new(Vec::new())).map_err(|e| vec![*e])?;
-    Ok(Extra::Sealed { names: names.into_keys().collect(), seal: sealer.map(|sealer| sealer.secret(option.into())).unwrap_or_default() })
+    Ok(Extra::Sealed {
+        names: names.into_keys().collect(),
+        seal: sealer.map(|sealer| sealer.secret(option.into())).unwrap_or_default(),
+    })
 }
 
 /// A saved plan that has been validated and is ready to apply.
@@ -180,31 +231,45 @@ pub(super) fn review(
 ) -> Result<ReviewedPlan, Vec<Diagnostic>> {
     let saved = Saved::read(path).map_err(|e| vec![*e])?;
     let extras = Extras::read(path).map_err(|e| vec![*e])?;
-    let stale = |summary: &str| Diagnostic::new(Kind::Stale, format!("the plan `{}` {summary}", path.display()));
+    let stale = |summary: &str| {
+        Diagnostic::new(Kind::Stale, format!("the plan `{}` {summary}", path.display()))
+    };
     if saved.is_edited() {
-        let error = stale("was changed after it was made").note("what it shows may not be what would be done; nothing was changed");
+        let error = stale("was changed after it was made")
+            .note("what it shows may not be what would be done; nothing was changed");
         return Err(vec![error.hint("plan again, and have it reviewed")]);
     }
     // Include the content in the key, so that an edited plan counts as a different plan.
     let key = format!("{} {}", saved.key, serde_json::to_string(&saved.plan).unwrap_or_default());
     let reviewed = crate::apply::ReviewedPlan { path: path.to_owned(), key };
     if let Some(when) = saved.applied.as_ref().filter(|_| !resumes) {
-        return Err(vec![reviewed.applied_before(when, saved.applied_by.as_deref().unwrap_or_default(), extras.whole)]);
+        return Err(vec![reviewed.applied_before(
+            when,
+            saved.applied_by.as_deref().unwrap_or_default(),
+            extras.whole,
+        )]);
     }
     enter_plan_directory(path, &saved.command);
     let wrong = saved.stale_inputs();
     if !wrong.is_empty() {
-        let are_missing = saved.inputs.keys().filter(|path| std::fs::read(path).is_err()).count() == wrong.len();
-        let error = wrong.into_iter().fold(stale("no longer fits: its inputs have changed"), Diagnostic::note);
+        let are_missing =
+            saved.inputs.keys().filter(|path| std::fs::read(path).is_err()).count() == wrong.len();
+        let error = wrong
+            .into_iter()
+            .fold(stale("no longer fits: its inputs have changed"), Diagnostic::note);
         let hint = match are_missing {
             true => "apply it in a clone of the repository that it was made in, at the same commit",
             false => "plan again, and have it reviewed",
         };
         return Err(vec![error.hint(hint)]);
     }
-    let sealer = Arc::new(Fingerprinter::new(saved.key.as_str()).in_clone(saved.command.root.as_ref().map(|_| here())));
+    let sealer = Arc::new(
+        Fingerprinter::new(saved.key.as_str())
+            .in_clone(saved.command.root.as_ref().map(|_| here())),
+    );
     let hides_more = playbook.sensitive.iter().any(|name| !saved.command.sensitive.contains(name));
-    let (hosts, playbook, connection) = options(&saved.command, hosts, playbook, connection, &sealer)?;
+    let (hosts, playbook, connection) =
+        options(&saved.command, hosts, playbook, connection, &sealer)?;
     let mut session = Session::open(&hosts, &playbook, &connection, true)?;
     session.seal(sealer);
     if resumes {
@@ -215,7 +280,9 @@ pub(super) fn review(
     let (plan, run) = observed(&session, &ProfileOptions::default(), |plan, _| Ok(plan))?;
     let new = saved.new_inputs(&inputs::so_far());
     if !new.is_empty() {
-        let error = new.into_iter().fold(stale("no longer fits: there are further inputs"), Diagnostic::note);
+        let error = new
+            .into_iter()
+            .fold(stale("no longer fits: there are further inputs"), Diagnostic::note);
         return Err(vec![error.hint("plan again, and have it reviewed")]);
     }
     // If more variables are redacted now than in the saved plan, the texts cannot be compared. The
@@ -223,9 +290,14 @@ pub(super) fn review(
     let planned = saved.here(&plan);
     let named: indexmap::IndexSet<&str> = planned.hosts().into_iter().chain(plan.hosts()).collect();
     let mut left_out = Vec::new();
-    let comparison = Comparison { resumes, compares_text: !hides_more, is_legacy: extras.unreported.is_none() };
+    let comparison =
+        Comparison { resumes, compares_text: !hides_more, is_legacy: extras.unreported.is_none() };
     let deviate = |host| comparison.deviations(&planned, &plan, host);
-    let deviating: Vec<_> = named.into_iter().map(|host| (host, deviate(host))).filter(|(_, found)| !found.is_empty()).collect();
+    let deviating: Vec<_> = named
+        .into_iter()
+        .map(|host| (host, deviate(host)))
+        .filter(|(_, found)| !found.is_empty())
+        .collect();
     if !deviating.is_empty() && !resumes {
         // The hosts may deviate because another copy of this plan has already been applied.
         runtime()?.block_on(async {
@@ -236,8 +308,12 @@ pub(super) fn review(
     }
     for (host, found) in deviating {
         match staleness::reason(&planned, &plan, host, session.lists(host)) {
-            Some(reason) => tell_deviations(host, &[], &format!("{reason}; nothing is changed there")),
-            None => tell_deviations(host, &found, "is not as the plan saw it; nothing is changed there"),
+            Some(reason) => {
+                tell_deviations(host, &[], &format!("{reason}; nothing is changed there"))
+            }
+            None => {
+                tell_deviations(host, &found, "is not as the plan saw it; nothing is changed there")
+            }
         }
         left_out.push(host.to_string());
     }
@@ -260,12 +336,20 @@ pub(super) fn told_that_it_is_done(errors: Vec<Diagnostic>) -> Done {
 /// Changes to this clone's copy of the directory in which the plan was made, because the plan's
 /// paths are relative to it.
 fn enter_plan_directory(path: &Path, command: &Command) {
-    let Some(playbook) = command.playbooks.first().filter(|playbook| playbook.is_relative() && !playbook.exists()) else { return };
+    let Some(playbook) =
+        command.playbooks.first().filter(|playbook| playbook.is_relative() && !playbook.exists())
+    else {
+        return;
+    };
     let folder = command.folder.clone().unwrap_or_default();
     let current = std::env::current_dir().unwrap_or_default();
     let beside = current.join(path).parent().map(Path::to_path_buf).unwrap_or_default();
-    let roots = [&current, &beside].into_iter().flat_map(|from| [checkout::repository(from).map(Path::to_path_buf), Some(from.clone())]);
-    if let Some(base) = roots.flatten().map(|root| root.join(&folder)).find(|base| base.join(playbook).exists()) {
+    let roots = [&current, &beside]
+        .into_iter()
+        .flat_map(|from| [checkout::repository(from).map(Path::to_path_buf), Some(from.clone())]);
+    if let Some(base) =
+        roots.flatten().map(|root| root.join(&folder)).find(|base| base.join(playbook).exists())
+    {
         checkout::go_to(&base);
     }
 }
@@ -305,12 +389,22 @@ fn options(
     ];
     if let Some((option, _)) = given.iter().find(|(_, given)| *given) {
         let error = Diagnostic::input(format!("`{option}` cannot be given with a saved plan"));
-        return Err(vec![error.hint("the plan holds what it was made with; plan again to change it")]);
+        return Err(vec![
+            error.hint("the plan holds what it was made with; plan again to change it"),
+        ]);
     }
     check_extra_vars(command, &playbook.extra_vars, sealer)?;
     let typed = |file: &String| checkout::typed(Path::new(file)).display().to_string();
-    let vault = VaultOptions { password_files: hosts.vault.password_files.iter().map(typed).collect(), ..hosts.vault.clone() };
-    let hosts = InventoryOptions { inventory: command.inventory.clone(), limit: command.limit.clone(), vault, ..hosts.clone() };
+    let vault = VaultOptions {
+        password_files: hosts.vault.password_files.iter().map(typed).collect(),
+        ..hosts.vault.clone()
+    };
+    let hosts = InventoryOptions {
+        inventory: command.inventory.clone(),
+        limit: command.limit.clone(),
+        vault,
+        ..hosts.clone()
+    };
     let mut inline = playbook.extra_vars.iter().filter(|option| !option.starts_with('@'));
     let extra_vars = command.extra_vars.iter().filter_map(|extra| match extra {
         Extra::File { file } => Some(file.clone()),
@@ -318,7 +412,11 @@ fn options(
     });
     let playbook = PlaybookOptions {
         project: Some(
-            playbook.project.clone().or_else(|| command.project.clone()).unwrap_or_else(|| Project::by_folder(&command.playbooks)),
+            playbook
+                .project
+                .clone()
+                .or_else(|| command.project.clone())
+                .unwrap_or_else(|| Project::by_folder(&command.playbooks)),
         ),
         playbooks: command.playbooks.clone(),
         extra_vars: extra_vars.collect(),
@@ -335,7 +433,10 @@ fn options(
         become_method: connection.become_method.clone().or_else(|| command.become_method.clone()),
         connection: connection.connection.clone().or_else(|| command.connection.clone()),
         private_key: connection.private_key.as_ref().map(typed),
-        connection_password_file: connection.connection_password_file.as_deref().map(checkout::typed),
+        connection_password_file: connection
+            .connection_password_file
+            .as_deref()
+            .map(checkout::typed),
         become_password_file: connection.become_password_file.as_deref().map(checkout::typed),
         ..connection.clone()
     };
@@ -344,14 +445,23 @@ fn options(
 
 /// Checks that the inline extra variables match the plan's. They may be secrets, so the plan does
 /// not store them and they must be passed again.
-fn check_extra_vars(command: &Command, given: &[String], sealer: &Fingerprinter) -> Result<(), Vec<Diagnostic>> {
+fn check_extra_vars(
+    command: &Command,
+    given: &[String],
+    sealer: &Fingerprinter,
+) -> Result<(), Vec<Diagnostic>> {
     let mut given = given.iter().filter(|option| !option.starts_with('@'));
     for extra in &command.extra_vars {
         let Extra::Sealed { names, seal } = extra else { continue };
         let names = names.join(", ");
         match given.next() {
             Some(option) if sealer.secret(option.as_bytes().to_vec()) == *seal => {}
-            Some(_) => return Err(vec![Diagnostic::new(Kind::Stale, format!("`-e` with {names} is not what the plan was made with"))]),
+            Some(_) => {
+                return Err(vec![Diagnostic::new(
+                    Kind::Stale,
+                    format!("`-e` with {names} is not what the plan was made with"),
+                )]);
+            }
             None => {
                 let error = Diagnostic::input(format!("the plan was made with `-e` for {names}"));
                 let error = error.note("what is written on a command line is not kept in plans, since it may be secret");
@@ -361,9 +471,13 @@ fn check_extra_vars(command: &Command, given: &[String], sealer: &Fingerprinter)
     }
     match given.next() {
         Some(option) => {
-            let names = crate::vars::extra_vars(option, &Vault::new(Vec::new())).map_err(|e| vec![*e])?;
+            let names =
+                crate::vars::extra_vars(option, &Vault::new(Vec::new())).map_err(|e| vec![*e])?;
             let names: Vec<String> = names.into_keys().collect();
-            Err(vec![Diagnostic::input(format!("the plan was made without `-e` for {}", names.join(", ")))])
+            Err(vec![Diagnostic::input(format!(
+                "the plan was made without `-e` for {}",
+                names.join(", ")
+            ))])
         }
         None => Ok(()),
     }

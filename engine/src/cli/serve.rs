@@ -24,11 +24,12 @@ use tokio::sync::watch;
 
 /// Run jobs on a schedule and export Prometheus metrics.
 ///
-/// Jobs are defined in a YAML file. A job runs a command such as `drift` or `ansible-pull`, applies approved plans from a directory, or
-/// takes over runs whose controller has died. Each line of output is prefixed with the job's name.
+/// Jobs are defined in a YAML file. A job runs a command such as `drift` or `ansible-pull`, applies
+/// approved plans from a directory, or takes over runs whose controller has died. Each line of
+/// output is prefixed with the job's name.
 ///
-/// A scheduled run is skipped if the job's previous run is still in progress. On SIGTERM or Ctrl-C, running jobs finish before the server
-/// exits.
+/// A scheduled run is skipped if the job's previous run is still in progress. On SIGTERM or Ctrl-C,
+/// running jobs finish before the server exits.
 #[derive(Debug, clap::Args)]
 pub(super) struct Serve {
     /// File that defines the jobs; commands run in the file's directory
@@ -43,7 +44,8 @@ pub(super) struct Serve {
     /// NATS server through which all jobs reach hosts, such as `nats://bus.example.org:4222`
     #[arg(long, value_name = "URL", env = "ENGINE_BUS", hide_env_values = true)]
     bus: Option<String>,
-    /// Directory containing this machine's bus key and its trust lists [default: ~/.config/engine/bus]
+    /// Directory containing this machine's bus key and its trust lists [default:
+    /// ~/.config/engine/bus]
     #[arg(long, value_name = "DIR", env = "ENGINE_BUS_FOLDER")]
     bus_folder: Option<PathBuf>,
 }
@@ -61,18 +63,34 @@ struct Server {
 impl Serve {
     pub(super) fn run(&self) -> Done {
         let jobs = jobs::read(&self.file).map_err(|error| vec![*error])?;
-        let folder = self.file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new(".")).to_owned();
-        let program = std::env::current_exe().map_err(|e| failed("cannot find this program", &e))?;
+        let folder = self
+            .file
+            .parent()
+            .filter(|folder| !folder.as_os_str().is_empty())
+            .unwrap_or(Path::new("."))
+            .to_owned();
+        let program =
+            std::env::current_exe().map_err(|e| failed("cannot find this program", &e))?;
         // Make the path absolute, because jobs run in a different directory.
-        let keys = self.bus_folder.as_ref().map(|folder| std::path::absolute(folder).unwrap_or_else(|_| folder.clone()));
-        let bus = self.bus.clone().map(|servers| BusAddress { servers, folder: BusFolder::new(keys) });
+        let keys = self
+            .bus_folder
+            .as_ref()
+            .map(|folder| std::path::absolute(folder).unwrap_or_else(|_| folder.clone()));
+        let bus =
+            self.bus.clone().map(|servers| BusAddress { servers, folder: BusFolder::new(keys) });
         if let Some(job) = jobs.iter().find(|job| job.work == Work::TakeOver && bus.is_none()) {
-            let error = Diagnostic::input(format!("the job `{}` needs a bus, on which other controllers keep their runs", job.name));
-            return Err(vec![error.hint("name it: `engine serve --bus nats://bus.example.org:4222`")]);
+            let error = Diagnostic::input(format!(
+                "the job `{}` needs a bus, on which other controllers keep their runs",
+                job.name
+            ));
+            return Err(vec![
+                error.hint("name it: `engine serve --bus nats://bus.example.org:4222`"),
+            ]);
         }
         runtime()?.block_on(async {
             let (end, ending) = watch::channel(false);
-            let server = Arc::new(Server { folder, program, bus, figures: Mutex::default(), ending });
+            let server =
+                Arc::new(Server { folder, program, bus, figures: Mutex::default(), ending });
             if self.once {
                 let mut highest = EXIT_DONE;
                 for job in &jobs {
@@ -81,14 +99,18 @@ impl Serve {
                 return Ok(highest);
             }
             if self.listen != "off" {
-                let listener =
-                    TcpListener::bind(&self.listen).await.map_err(|e| failed(&format!("cannot listen at {}", self.listen), &e))?;
+                let listener = TcpListener::bind(&self.listen)
+                    .await
+                    .map_err(|e| failed(&format!("cannot listen at {}", self.listen), &e))?;
                 let address = listener.local_addr().map_err(|e| failed("cannot listen", &e))?;
                 tell(&format!("figures are at http://{address}/metrics\n"));
                 tokio::spawn(serve_metrics(listener, server.clone()));
             }
             let mut wished = [SignalKind::terminate(), SignalKind::interrupt()].map(signal);
-            let running: Vec<_> = jobs.into_iter().map(|job| tokio::spawn(run_on_schedule(server.clone(), job))).collect();
+            let running: Vec<_> = jobs
+                .into_iter()
+                .map(|job| tokio::spawn(run_on_schedule(server.clone(), job)))
+                .collect();
             if let [Ok(terminate), Ok(interrupt)] = &mut wished {
                 tokio::select! { _ = terminate.recv() => {}, _ = interrupt.recv() => {} }
             }
@@ -105,7 +127,8 @@ fn failed(what: &str, error: &std::io::Error) -> Vec<Diagnostic> {
     vec![Diagnostic::new(Kind::System, what).note(error.to_string())]
 }
 
-/// Accepts HTTP connections forever, and answers each with the Prometheus metrics or the health check.
+/// Accepts HTTP connections forever, and answers each with the Prometheus metrics or the health
+/// check.
 async fn serve_metrics(listener: TcpListener, server: Arc<Server>) {
     loop {
         match listener.accept().await {
@@ -154,7 +177,11 @@ impl Server {
         let code = done.unwrap_or(EXIT_DONE);
         self.figures().ends(&job.name, code, began.elapsed(), drifted);
         if done.is_some() {
-            tell(&format!("{}: ended with {code} after {:.1}s\n", job.name, began.elapsed().as_secs_f64()));
+            tell(&format!(
+                "{}: ended with {code} after {:.1}s\n",
+                job.name,
+                began.elapsed().as_secs_f64()
+            ));
         }
         code
     }
@@ -168,7 +195,12 @@ impl Server {
     /// Runs an `engine` command as a child process in `folder`, and prints its output prefixed with
     /// the job's name. Returns its exit code and, for `drift` without `--format`, the number of
     /// drifted resources by host.
-    async fn command_in(&self, folder: &Path, job: &str, words: &[String]) -> (u8, Option<BTreeMap<String, usize>>) {
+    async fn command_in(
+        &self,
+        folder: &Path,
+        job: &str,
+        words: &[String],
+    ) -> (u8, Option<BTreeMap<String, usize>>) {
         let counts = words[0] == "drift" && !words.iter().any(|word| word.starts_with("--format"));
         let mut command = tokio::process::Command::new(&self.program);
         // Setting `argv[0]` makes the executable behave as that Ansible program.
@@ -179,11 +211,19 @@ impl Server {
             }
             _ => words,
         };
-        command.args(words).args(if counts { &["--format", "json"][..] } else { &[] }).current_dir(folder);
+        command
+            .args(words)
+            .args(if counts { &["--format", "json"][..] } else { &[] })
+            .current_dir(folder);
         if let Some(BusAddress { servers, folder }) = &self.bus {
             command.env("ENGINE_BUS", servers).env("ENGINE_BUS_FOLDER", folder.path());
         }
-        let mut child = match command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn() {
+        let mut child = match command
+            .stdin(Stdio::null())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn()
+        {
             Ok(child) => child,
             Err(error) => {
                 tell(&format!("{job}: cannot begin: {error}\n"));
@@ -191,8 +231,11 @@ impl Server {
             }
         };
         let (out, err) = (child.stdout.take(), child.stderr.take());
-        let (printed, _, status) =
-            tokio::join!(lines(out, |line| said(job, line, !counts)), lines(err, |line| said(job, line, true)), child.wait());
+        let (printed, _, status) = tokio::join!(
+            lines(out, |line| said(job, line, !counts)),
+            lines(err, |line| said(job, line, true)),
+            child.wait()
+        );
         let code = status
             .ok()
             .and_then(|status| status.code())
@@ -200,7 +243,10 @@ impl Server {
             .unwrap_or(language::diagnostic::EXIT_FAILED);
         let drifted = counts.then(|| drifted(&printed));
         for (host, count) in drifted.iter().flatten() {
-            tell(&format!("{job}: {count} resource{} of {host} drifted\n", if *count == 1 { "" } else { "s" }));
+            tell(&format!(
+                "{job}: {count} resource{} of {host} drifted\n",
+                if *count == 1 { "" } else { "s" }
+            ));
         }
         (code, drifted)
     }
@@ -209,9 +255,13 @@ impl Server {
     /// plan with an unreachable host is left in place. Returns the highest exit code.
     async fn plans(&self, job: &str, folder: &Path) -> u8 {
         let folder = self.folder.join(folder);
-        let found = std::fs::read_dir(&folder).map(|entries| entries.flatten().map(|entry| entry.path()).collect::<Vec<_>>());
+        let found = std::fs::read_dir(&folder)
+            .map(|entries| entries.flatten().map(|entry| entry.path()).collect::<Vec<_>>());
         let mut plans = match found {
-            Ok(paths) => paths.into_iter().filter(|path| path.extension().is_some_and(|end| end == "json")).collect::<Vec<_>>(),
+            Ok(paths) => paths
+                .into_iter()
+                .filter(|path| path.extension().is_some_and(|end| end == "json"))
+                .collect::<Vec<_>>(),
             Err(error) => {
                 tell(&format!("{job}: cannot read {}: {error}\n", folder.display()));
                 return EXIT_INPUT;
@@ -224,7 +274,8 @@ impl Server {
                 break;
             }
             let path = std::path::absolute(&plan).unwrap_or_else(|_| plan.clone());
-            let (code, _) = self.command(job, &["apply".to_owned(), path.display().to_string()]).await;
+            let (code, _) =
+                self.command(job, &["apply".to_owned(), path.display().to_string()]).await;
             highest = highest.max(code);
             let became = match code {
                 EXIT_DONE => "applied",
@@ -233,10 +284,15 @@ impl Server {
                 _ => "failed",
             };
             let target = folder.join(became);
-            let moved =
-                std::fs::create_dir_all(&target).and_then(|()| std::fs::rename(&plan, target.join(plan.file_name().unwrap_or_default())));
+            let moved = std::fs::create_dir_all(&target).and_then(|()| {
+                std::fs::rename(&plan, target.join(plan.file_name().unwrap_or_default()))
+            });
             if let Err(error) = moved {
-                tell(&format!("{job}: cannot put {} into {}: {error}\n", plan.display(), target.display()));
+                tell(&format!(
+                    "{job}: cannot put {} into {}: {error}\n",
+                    plan.display(),
+                    target.display()
+                ));
             }
         }
         highest
@@ -266,7 +322,8 @@ async fn lines(from: Option<impl AsyncRead + Unpin>, each: impl Fn(&str)) -> Str
 /// Counts the drifted resources per host in the output of `drift --format json`.
 fn drifted(printed: &str) -> BTreeMap<String, usize> {
     let plan: Json = serde_json::from_str(printed).unwrap_or_default();
-    let lists = |of: &Json, name: &str| of.get(name).and_then(Json::as_array).cloned().unwrap_or_default();
+    let lists =
+        |of: &Json, name: &str| of.get(name).and_then(Json::as_array).cloned().unwrap_or_default();
     let mut counts = BTreeMap::new();
     for play in lists(&plan, "plays") {
         for host in lists(&play, "hosts").iter().filter_map(Json::as_str) {

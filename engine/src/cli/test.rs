@@ -19,9 +19,10 @@ use std::sync::Arc;
 
 /// Test playbooks on disposable hosts (destructive).
 ///
-/// Applies the playbooks and checks that a new plan is empty. Then modifies, stops and deletes managed resources, and checks that
-/// `engine drift` reports them and that another apply repairs them. Finally, removes the resources that the playbooks created. Exits with
-/// code 3 if any step fails.
+/// Applies the playbooks and checks that a new plan is empty. Then modifies, stops and deletes
+/// managed resources, and checks that `engine drift` reports them and that another apply repairs
+/// them. Finally, removes the resources that the playbooks created. Exits with code 3 if any step
+/// fails.
 ///
 /// This command deliberately breaks things. Never run it on hosts that are in use.
 #[derive(Debug, clap::Args)]
@@ -88,10 +89,19 @@ impl Test {
         if self.yes {
             return Ok(true);
         }
-        let count = if hosts.len() == 1 { hosts[0].clone() } else { format!("{} hosts ({}, …)", hosts.len(), hosts[0]) };
-        let warning = format!("this disturbs {count}: what these playbooks manage there is changed and stopped, and removed at the end");
+        let count = if hosts.len() == 1 {
+            hosts[0].clone()
+        } else {
+            format!("{} hosts ({}, …)", hosts.len(), hosts[0])
+        };
+        let warning = format!(
+            "this disturbs {count}: what these playbooks manage there is changed and stopped, and removed at the end"
+        );
         if Terminal::open().is_none() {
-            return Err(vec![Diagnostic::input(warning).hint("`--yes` if that is meant: only for hosts that nobody needs")]);
+            return Err(vec![
+                Diagnostic::input(warning)
+                    .hint("`--yes` if that is meant: only for hosts that nobody needs"),
+            ]);
         }
         tell(&Diagnostic::input(warning).render_warning(Paint::stderr().colour));
         Ok(super::confirm::confirmed("Go on?"))
@@ -99,7 +109,8 @@ impl Test {
 }
 
 impl Trial<'_> {
-    /// Opens a new session for the same hosts and playbooks, with `become` if the first apply used it.
+    /// Opens a new session for the same hosts and playbooks, with `become` if the first apply used
+    /// it.
     fn new_session(&self) -> Result<Session, Vec<Diagnostic>> {
         Session::open(&self.test.hosts, &self.test.playbook, &self.connection, true)
     }
@@ -110,14 +121,18 @@ impl Trial<'_> {
         // Each become user has a separate ledger, so later steps need `become` too.
         self.connection.becomes |= run.became_somebody();
         Ok(match code(&run) {
-            EXIT_DONE => Ok(format!(" ({})", text::summary(&plan).trim_start_matches("Plan: ").trim_end_matches('.'))),
+            EXIT_DONE => Ok(format!(
+                " ({})",
+                text::summary(&plan).trim_start_matches("Plan: ").trim_end_matches('.')
+            )),
             _ => Err(failures),
         })
     }
 
     /// Checks idempotence: a new plan must succeed and have no changes.
     fn is_settled(&mut self) -> Result<Verdict, Vec<Diagnostic>> {
-        let (plan, run) = observed(&self.new_session()?, &ProfileOptions::default(), |plan, _| Ok(plan))?;
+        let (plan, run) =
+            observed(&self.new_session()?, &ProfileOptions::default(), |plan, _| Ok(plan))?;
         let settled = code(&run) == EXIT_DONE && !plan.totals().any();
         Ok(if settled { Ok(String::new()) } else { Err(text::render(&plan, Paint::stdout())) })
     }
@@ -144,11 +159,19 @@ impl Trial<'_> {
         }
         let left = self.drift()?;
         if left.totals().any() {
-            return Ok(Err(format!("still not as declared:\n{}", text::changes(&left, Paint::stdout()))));
+            return Ok(Err(format!(
+                "still not as declared:\n{}",
+                text::changes(&left, Paint::stdout())
+            )));
         }
         let count: usize = disturbed.iter().map(|of| of.changes.len()).sum();
-        let troubles: Vec<&str> = disturbed.iter().flat_map(|of| &of.troubles).map(String::as_str).collect();
-        let troubles = if troubles.is_empty() { String::new() } else { format!("; not disturbed: {}", troubles.join(", ")) };
+        let troubles: Vec<&str> =
+            disturbed.iter().flat_map(|of| &of.troubles).map(String::as_str).collect();
+        let troubles = if troubles.is_empty() {
+            String::new()
+        } else {
+            format!("; not disturbed: {}", troubles.join(", "))
+        };
         Ok(Ok(format!(" ({count} resources{troubles})")))
     }
 
@@ -167,9 +190,18 @@ impl Trial<'_> {
     /// Checks that the created resources can be removed, by applying an empty playbook for the same
     /// project with pruning.
     fn is_removed(&mut self) -> Result<Verdict, Vec<Diagnostic>> {
-        let nothing = (PathBuf::from("nothing.yaml"), "- hosts: all\n  gather_facts: false\n  tasks: []\n".to_owned());
+        let nothing = (
+            PathBuf::from("nothing.yaml"),
+            "- hosts: all\n  gather_facts: false\n  tasks: []\n".to_owned(),
+        );
         let project = self.session.project().map(str::to_owned);
-        let mut session = Session::of_text(&self.test.hosts, &PlaybookOptions::default(), &self.connection, true, nothing)?;
+        let mut session = Session::of_text(
+            &self.test.hosts,
+            &PlaybookOptions::default(),
+            &self.connection,
+            true,
+            nothing,
+        )?;
         session.is_for(project);
         session.prune(Some(Prune { most: Some(usize::MAX), packages: false, reviewed: None }))?;
         let (plan, run, failures) = apply_quietly(&session)?;
@@ -181,9 +213,11 @@ impl Trial<'_> {
     }
 }
 
-/// Applies a session's playbooks quietly. Returns the recorded changes, the run, and the text of its failures.
+/// Applies a session's playbooks quietly. Returns the recorded changes, the run, and the text of
+/// its failures.
 fn apply_quietly(session: &Session) -> Result<(Plan, Arc<Run>, String), Vec<Diagnostic>> {
-    let (recorder, live) = (Arc::new(Recorder::default()), Arc::new(Live::new(session.verbosity, true)));
+    let (recorder, live) =
+        (Arc::new(Recorder::default()), Arc::new(Live::new(session.verbosity, true)));
     let observers: Vec<Arc<dyn Observer>> = vec![recorder.clone(), live.clone()];
     let run = session.run(true, Arc::new(Observers(observers)))?;
     run.claim_hosts();
@@ -196,7 +230,8 @@ fn missed(disturbed: &Disturbed, drift: &Plan) -> Vec<String> {
     let rows = || drift.of_host(&disturbed.host).map(|(_, row)| row);
     let is_named = |name: &str| {
         rows().any(|row| {
-            row.changes.iter().any(|change| change.name == name) || row.failed && row.reason.as_ref().is_some_and(|why| why.contains(name))
+            row.changes.iter().any(|change| change.name == name)
+                || row.failed && row.reason.as_ref().is_some_and(|why| why.contains(name))
         })
     };
     let missed = disturbed.changes.iter().filter(|change| !is_named(&change.name));

@@ -77,7 +77,8 @@ impl Sealing {
     fn secret(&self) -> Result<Secret, Vec<Diagnostic>> {
         let config = Config::read();
         let vault = self.vault.open(&config)?;
-        let configured = || config.text("ANSIBLE_VAULT_ENCRYPT_IDENTITY", "defaults", "vault_encrypt_identity");
+        let configured =
+            || config.text("ANSIBLE_VAULT_ENCRYPT_IDENTITY", "defaults", "vault_encrypt_identity");
         let id = self.encrypt_vault_id.clone().or_else(configured);
         if vault.secrets().is_empty() {
             let id = id.unwrap_or_else(|| DEFAULT_ID.to_owned());
@@ -92,11 +93,16 @@ fn chosen<'a>(vault: &'a Secrets, id: Option<&str>) -> Result<&'a Secret> {
     let ids = || vault.secrets().iter().map(|s| s.id.as_str());
     let Some(id) = id.or_else(|| ids().next().filter(|_| vault.secrets().len() == 1)) else {
         let known = ids().map(|id| format!("`{id}`")).collect::<Vec<_>>().join(", ");
-        let error =
-            Diagnostic::new(Kind::Usage, "there are several passwords to encrypt with").note(format!("their vault ids are {known}"));
+        let error = Diagnostic::new(Kind::Usage, "there are several passwords to encrypt with")
+            .note(format!("their vault ids are {known}"));
         return Err(Box::new(error.hint("say which: `--encrypt-vault-id ID`")));
     };
-    let missing = || Box::new(Diagnostic::input(format!("no password was given for the vault id `{id}`")).nearest(id, ids()));
+    let missing = || {
+        Box::new(
+            Diagnostic::input(format!("no password was given for the vault id `{id}`"))
+                .nearest(id, ids()),
+        )
+    };
     vault.secrets().iter().find(|s| s.id == id).ok_or_else(missing)
 }
 
@@ -133,7 +139,9 @@ fn read(path: &Path) -> Result<Vec<u8>> {
         true => std::io::stdin().lock().read_to_end(&mut bytes),
         false => std::fs::File::open(path).and_then(|mut file| file.read_to_end(&mut bytes)),
     };
-    read.map_err(|e| Box::new(Diagnostic::input(format!("cannot read `{}`", path.display())).note(e.to_string())))?;
+    read.map_err(|e| {
+        Box::new(Diagnostic::input(format!("cannot read `{}`", path.display())).note(e.to_string()))
+    })?;
     Ok(bytes)
 }
 
@@ -149,8 +157,8 @@ fn encrypted(path: &Path) -> Result<(String, Place)> {
     Ok((text, Place { source, line: 1, column: 1, length: 0 }))
 }
 
-/// Replaces a file atomically, or writes to stdout if the path is `-`. Decrypted content and new files are readable only by their owner;
-/// other files keep their mode.
+/// Replaces a file atomically, or writes to stdout if the path is `-`. Decrypted content and new
+/// files are readable only by their owner; other files keep their mode.
 fn write(path: &Path, bytes: &[u8]) -> Result<()> {
     let written = match path == Path::new("-") {
         true => {
@@ -159,11 +167,16 @@ fn write(path: &Path, bytes: &[u8]) -> Result<()> {
         }
         false => replace(path, bytes),
     };
-    written.map_err(|e| Box::new(Diagnostic::new(Kind::System, format!("cannot write `{}`", path.display())).note(e.to_string())))
+    written.map_err(|e| {
+        Box::new(
+            Diagnostic::new(Kind::System, format!("cannot write `{}`", path.display()))
+                .note(e.to_string()),
+        )
+    })
 }
 
-/// Replaces a file atomically through a temporary file, following symbolic links. Only encrypted content keeps the old mode. Devices and
-/// pipes are written to directly.
+/// Replaces a file atomically through a temporary file, following symbolic links. Only encrypted
+/// content keeps the old mode. Devices and pipes are written to directly.
 fn replace(path: &Path, bytes: &[u8]) -> std::io::Result<()> {
     // Preserve a symlink and replace its target.
     let path = std::fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
@@ -177,7 +190,9 @@ fn replace(path: &Path, bytes: &[u8]) -> std::io::Result<()> {
     if let Ok(before) = std::fs::metadata(&path)
         && language::vault::is_encrypted(bytes)
     {
-        file.as_file().set_permissions(std::fs::Permissions::from_mode(before.permissions().mode() & 0o7777))?;
+        file.as_file().set_permissions(std::fs::Permissions::from_mode(
+            before.permissions().mode() & 0o7777,
+        ))?;
     }
     file.as_file().sync_all()?;
     file.persist(&path).map_err(|e| e.error)?;
@@ -187,9 +202,10 @@ fn replace(path: &Path, bytes: &[u8]) -> std::io::Result<()> {
 /// Returns the output path: the input file itself, or `--output`, which allows only one input file.
 fn target(file: &Path, files: &[PathBuf], output: Option<&PathBuf>) -> Result<PathBuf> {
     match output {
-        Some(_) if files.len() > 1 => {
-            Err(Box::new(Diagnostic::input("`--output` takes one input file").hint("without it, files are changed in place")))
-        }
+        Some(_) if files.len() > 1 => Err(Box::new(
+            Diagnostic::input("`--output` takes one input file")
+                .hint("without it, files are changed in place"),
+        )),
         Some(output) => Ok(output.clone()),
         None => Ok(file.to_owned()),
     }

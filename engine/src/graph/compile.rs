@@ -39,7 +39,8 @@ pub struct Compiler {
     pub selection: Selection,
     /// Tasks excluded by tags.
     pub left_out: Mutex<Vec<Arc<Task>>>,
-    /// `private_role_vars`: true if the variables of a role are hidden from the play unless the role is called as `public`.
+    /// `private_role_vars`: true if the variables of a role are hidden from the play unless the
+    /// role is called as `public`.
     pub private_roles: Option<bool>,
     /// `facts_modules`: the modules that gather facts at the start of a play. If empty, `setup` is
     /// used.
@@ -103,7 +104,12 @@ impl Compiler {
 
     /// Expands a whole play: fact gathering, `pre_tasks`, roles, tasks and `post_tasks`, with
     /// handler flushes in between.
-    pub fn play(&self, fleet: &Arc<Fleet>, play: &Arc<PlayInstance>, base: &Context) -> Result<Unfolded> {
+    pub fn play(
+        &self,
+        fleet: &Arc<Fleet>,
+        play: &Arc<PlayInstance>,
+        base: &Context,
+    ) -> Result<Unfolded> {
         let mut unfold = Unfold::new(self, fleet, play, 0);
         let written = play.play.clone();
         // Play variables have their own precedence, below that of block and task variables.
@@ -112,7 +118,10 @@ impl Compiler {
         for (name, node) in &written.keywords.vars {
             self.loader.warn_if_reserved(name, node.place());
         }
-        unfold.out.problems.extend(super::check::readable_variables(&written.keywords.vars, &self.templates));
+        unfold
+            .out
+            .problems
+            .extend(super::check::readable_variables(&written.keywords.vars, &self.templates));
         unfold.gather(&context)?;
         unfold.play_validation(&context)?;
         // Role variables are visible to the whole play, so load them before the first task.
@@ -135,10 +144,18 @@ impl Compiler {
         unfold.items(&written.post_tasks, &context)?;
         let imported_by_post_tasks = take(&mut unfold.out.handlers);
         let of_play = written.handlers.iter().map(|item| (item.clone(), context.clone())).collect();
-        // Handlers run in this order, and a later one overrides an earlier one of the same name. Ansible does put `post_tasks` before
-        // `tasks`. The handlers of `include_role` are appended when the include runs.
-        unfold.out.handlers =
-            [of_roles, of_play, imported_by_roles, imported_by_pre_tasks, imported_by_post_tasks, imported_by_tasks].concat();
+        // Handlers run in this order, and a later one overrides an earlier one of the same name.
+        // Ansible does put `post_tasks` before `tasks`. The handlers of `include_role` are appended
+        // when the include runs.
+        unfold.out.handlers = [
+            of_roles,
+            of_play,
+            imported_by_roles,
+            imported_by_pre_tasks,
+            imported_by_post_tasks,
+            imported_by_tasks,
+        ]
+        .concat();
         if unfold.out.handlers.is_empty() {
             unfold.flush(&context);
         } else {
@@ -149,7 +166,13 @@ impl Compiler {
     }
 
     /// The steps of an included task file.
-    pub fn include_tasks(&self, fleet: &Arc<Fleet>, play: &Arc<PlayInstance>, file: &Path, context: &Context) -> Result<Unfolded> {
+    pub fn include_tasks(
+        &self,
+        fleet: &Arc<Fleet>,
+        play: &Arc<PlayInstance>,
+        file: &Path,
+        context: &Context,
+    ) -> Result<Unfolded> {
         let mut unfold = Unfold::new(self, fleet, play, context.dirs.len());
         let items = self.loader.tasks(file)?;
         let context = in_dir(context, file);
@@ -159,21 +182,39 @@ impl Compiler {
     }
 
     /// The steps of an included role.
-    pub fn include_role(&self, fleet: &Arc<Fleet>, play: &Arc<PlayInstance>, role: &RoleCall, context: &Context) -> Result<Unfolded> {
+    pub fn include_role(
+        &self,
+        fleet: &Arc<Fleet>,
+        play: &Arc<PlayInstance>,
+        role: &RoleCall,
+        context: &Context,
+    ) -> Result<Unfolded> {
         let mut unfold = Unfold::new(self, fleet, play, context.dirs.len());
         unfold.call_role(role, context)?;
         Ok(unfold.out)
     }
 
     /// Turns handlers into steps, numbered from `first`.
-    pub fn handlers(&self, fleet: &Arc<Fleet>, play: &Arc<PlayInstance>, items: &[(Item, Context)], first: usize) -> Result<Vec<Handler>> {
+    pub fn handlers(
+        &self,
+        fleet: &Arc<Fleet>,
+        play: &Arc<PlayInstance>,
+        items: &[(Item, Context)],
+        first: usize,
+    ) -> Result<Vec<Handler>> {
         let mut handlers = Vec::new();
         for (item, context) in items {
             let mut unfold = Unfold::new(self, fleet, play, 0);
             // The handler has the same identity in the play, regardless of which include added it.
             let trail = context.trail.split('/').next().unwrap_or_default().into();
             // It also does not belong to the blocks around that include.
-            let context = &Context { handler: true, trail, sections: Vec::new(), notify: Vec::new(), ..context.clone() };
+            let context = &Context {
+                handler: true,
+                trail,
+                sections: Vec::new(),
+                notify: Vec::new(),
+                ..context.clone()
+            };
             // A handler runs regardless of its tags, because a selected task notified it.
             unfold.each_item(std::slice::from_ref(item), context, false)?;
             for step in unfold.out.steps {
@@ -195,14 +236,31 @@ fn in_dir(context: &Context, file: &Path) -> Context {
 }
 
 impl<'a> Unfold<'a> {
-    fn new(compiler: &'a Compiler, fleet: &'a Arc<Fleet>, play: &'a Arc<PlayInstance>, depth: usize) -> Unfold<'a> {
-        Unfold { compiler, fleet, play, out: Unfolded::default(), depth, in_handler_block: false, lines: HashMap::new() }
+    fn new(
+        compiler: &'a Compiler,
+        fleet: &'a Arc<Fleet>,
+        play: &'a Arc<PlayInstance>,
+        depth: usize,
+    ) -> Unfold<'a> {
+        Unfold {
+            compiler,
+            fleet,
+            play,
+            out: Unfolded::default(),
+            depth,
+            in_handler_block: false,
+            lines: HashMap::new(),
+        }
     }
 
-    /// Returns the key that identifies a step in every run of the same input: include trail, role, file and line, with `#n` for repeats.
-    /// Empty for a step without a task.
+    /// Returns the key that identifies a step in every run of the same input: include trail, role,
+    /// file and line, with `#n` for repeats. Empty for a step without a task.
     fn path(&mut self, kind: &StepKind, context: &Context) -> Arc<str> {
-        let (StepKind::Task(task) | StepKind::Handler(task, _) | StepKind::Flush(Some(task))) = kind else { return Arc::default() };
+        let (StepKind::Task(task) | StepKind::Handler(task, _) | StepKind::Flush(Some(task))) =
+            kind
+        else {
+            return Arc::default();
+        };
         // Use only the file name, because the full path differs between machines.
         let file = task.place.source.path().file_name().unwrap_or_default().to_string_lossy();
         let role = context.role.as_ref().map(|role| format!("{}:", role.name)).unwrap_or_default();
@@ -214,7 +272,10 @@ impl<'a> Unfold<'a> {
 
     /// Returns the variables of the run, the play and `context`, without those of any host.
     fn scope(&self, context: &Context) -> Arc<dyn language::template::Scope> {
-        HostScope::of_run(self.fleet).in_play(self.play.clone()).in_context(Arc::new(context.clone())).shared()
+        HostScope::of_run(self.fleet)
+            .in_play(self.play.clone())
+            .in_context(Arc::new(context.clone()))
+            .shared()
     }
 
     /// Renders the name of an imported file or role without any host variables.
@@ -263,7 +324,8 @@ impl<'a> Unfold<'a> {
             Some(list) => list.iter().map(Value::to_string).collect(),
             None => vec![value.to_string()],
         };
-        for tag in texts.iter().flat_map(|t| t.split(',')).map(str::trim).filter(|t| !t.is_empty()) {
+        for tag in texts.iter().flat_map(|t| t.split(',')).map(str::trim).filter(|t| !t.is_empty())
+        {
             if !into.iter().any(|t| t == tag) {
                 into.push(tag.to_string());
             }
@@ -287,10 +349,18 @@ impl<'a> Unfold<'a> {
 
     /// Adds a handler flush, unless nothing since the last flush could have notified a handler.
     fn flush(&mut self, context: &Context) {
-        let notifies =
-            |step: &Step| step.is_include() || !step.context.notify.is_empty() || step.task().is_some_and(|t| t.notify.is_some());
+        let notifies = |step: &Step| {
+            step.is_include()
+                || !step.context.notify.is_empty()
+                || step.task().is_some_and(|t| t.notify.is_some())
+        };
         // An explicit flush does not count, because a host may skip it or never reach it.
-        let mut since = self.out.steps.iter().rev().take_while(|step| !matches!(step.kind, StepKind::Flush(None)));
+        let mut since = self
+            .out
+            .steps
+            .iter()
+            .rev()
+            .take_while(|step| !matches!(step.kind, StepKind::Flush(None)));
         if since.any(|step| notifies(step)) {
             self.push(StepKind::Flush(None), context.clone(), context);
         }
@@ -312,10 +382,12 @@ impl<'a> Unfold<'a> {
         Ok(())
     }
 
-    /// Expands a block into steps, as `expand_sections` does. Fails for a block within a block of handlers.
+    /// Expands a block into steps, as `expand_sections` does. Fails for a block within a block of
+    /// handlers.
     fn block(&mut self, block: &Arc<Block>, outer: &Context, select: bool) -> Result<()> {
         if outer.handler && std::mem::replace(&mut self.in_handler_block, true) {
-            let error = Diagnostic::input("a handler cannot be a block within a block").at(&block.place);
+            let error =
+                Diagnostic::input("a handler cannot be a block within a block").at(&block.place);
             return Err(Box::new(error.said("Using a block as a handler is not supported.")));
         }
         let done = self.expand_sections(block, outer, select);
@@ -323,7 +395,8 @@ impl<'a> Unfold<'a> {
         done
     }
 
-    /// Expands the `block`, `rescue` and `always` sections of a block, and adds an end step if it has either of the last two.
+    /// Expands the `block`, `rescue` and `always` sections of a block, and adds an end step if it
+    /// has either of the last two.
     fn expand_sections(&mut self, block: &Arc<Block>, outer: &Context, select: bool) -> Result<()> {
         let mut context = self.inherit(outer, &block.keywords)?;
         context.notify.extend(block.notify.iter().cloned());
@@ -335,16 +408,23 @@ impl<'a> Unfold<'a> {
         };
         let first = self.out.steps.len();
         let mut rescues = section.rescues;
-        for (part, items) in [(Part::Body, &block.body), (Part::Rescue, &block.rescue), (Part::Always, &block.always)] {
+        for (part, items) in [
+            (Part::Body, &block.body),
+            (Part::Rescue, &block.rescue),
+            (Part::Always, &block.always),
+        ] {
             let mut inner = context.clone();
             inner.sections.push(Section { part, ..section });
             let before = self.out.steps.len();
             self.each_item(items, &inner, select)?;
-            rescues &= part != Part::Rescue || self.out.steps[before..].iter().any(|step| step.task().is_some());
+            rescues &= part != Part::Rescue
+                || self.out.steps[before..].iter().any(|step| step.task().is_some());
         }
         if rescues != section.rescues {
             // Tags have excluded every task in the `rescue`, so it rescues nothing.
-            self.out.steps[first..].iter_mut().for_each(|step| *step = Arc::new(without_rescue(step, section.block)));
+            self.out.steps[first..]
+                .iter_mut()
+                .for_each(|step| *step = Arc::new(without_rescue(step, section.block)));
         }
         if rescues || section.always {
             self.push(StepKind::BlockEnd(Section { rescues, ..section }), outer.clone(), outer);
@@ -366,11 +446,17 @@ impl<'a> Unfold<'a> {
             context.notify.extend(task.notify.iter().cloned());
             context
         };
-        let meta = |what| crate::playbook::short_name(&task.action.module) == "meta" && meta_of(task) == Some(what);
+        let meta = |what| {
+            crate::playbook::short_name(&task.action.module) == "meta"
+                && meta_of(task) == Some(what)
+        };
         match crate::playbook::short_name(&task.action.module) {
             role @ ("include_role" | "import_role") if outer.handler => {
-                let error = Diagnostic::input(format!("a handler cannot be `{role}`")).at(&task.place);
-                return Err(Box::new(error.said(format!("Using '{role}' as a handler is not supported."))));
+                let error =
+                    Diagnostic::input(format!("a handler cannot be `{role}`")).at(&task.place);
+                return Err(Box::new(
+                    error.said(format!("Using '{role}' as a handler is not supported.")),
+                ));
             }
             _ if outer.handler && meta("flush_handlers") => {
                 let error = Diagnostic::input("a handler cannot flush handlers").at(&task.place);
@@ -380,7 +466,9 @@ impl<'a> Unfold<'a> {
                 let whence = if outer.handler { "a handler" } else { "outside of a role" };
                 let error = Diagnostic::input("`meta: end_role` stands in no role").at(&task.place);
                 let error = error.hint("use `end_play` or `end_host` outside of roles");
-                return Err(Box::new(error.said(format!("Cannot execute 'end_role' from {whence}"))));
+                return Err(Box::new(
+                    error.said(format!("Cannot execute 'end_role' from {whence}")),
+                ));
             }
             "import_tasks" => return self.import_tasks(task, &notifying()),
             "include" if is_import(task) => {
@@ -402,11 +490,24 @@ impl<'a> Unfold<'a> {
         }
         if let Some(first) = context.when.first().filter(|_| failure_is_fatal(task, &context)) {
             // The first condition is always evaluated.
-            self.out.problems.extend(self.compiler.templates.readable_condition(first).err().map(|error| error.at(&task.place)));
+            self.out.problems.extend(
+                self.compiler
+                    .templates
+                    .readable_condition(first)
+                    .err()
+                    .map(|error| error.at(&task.place)),
+            );
         }
         if always_runs_and_is_fatal(task, &context) {
-            let defaults = super::check::may_have_defaults(task, context.others.get("module_defaults").into_iter().flatten());
-            self.out.problems.extend(super::check::mistakes(task, &self.compiler.templates, defaults));
+            let defaults = super::check::may_have_defaults(
+                task,
+                context.others.get("module_defaults").into_iter().flatten(),
+            );
+            self.out.problems.extend(super::check::mistakes(
+                task,
+                &self.compiler.templates,
+                defaults,
+            ));
             // As in Ansible, this is not an error in a play without hosts.
             if !self.play.all_hosts.is_empty() && super::check::has_stray_text(task) {
                 self.out.problems.push(super::check::stray_text(task));
@@ -420,16 +521,28 @@ impl<'a> Unfold<'a> {
                 self.out.problems.push(crate::playbook::unknown_module(module, &task.action.place));
             }
         }
-        let kind = if meta("flush_handlers") { StepKind::Flush(Some(task.clone())) } else { StepKind::Task(task.clone()) };
+        let kind = if meta("flush_handlers") {
+            StepKind::Flush(Some(task.clone()))
+        } else {
+            StepKind::Task(task.clone())
+        };
         self.push(kind, context, outer);
         Ok(())
     }
 
     fn import_tasks(&mut self, task: &Arc<Task>, context: &Context) -> Result<()> {
-        let file = task.action.args.iter().find(|(k, _)| k == "file").map(|(_, v)| v).or(task.action.free_form.as_ref());
-        let file = file.ok_or_else(|| Diagnostic::input("`import_tasks` needs a file").at(&task.place))?;
+        let file = task
+            .action
+            .args
+            .iter()
+            .find(|(k, _)| k == "file")
+            .map(|(_, v)| v)
+            .or(task.action.free_form.as_ref());
+        let file =
+            file.ok_or_else(|| Diagnostic::input("`import_tasks` needs a file").at(&task.place))?;
         let name = self.static_text(file, context, "import_tasks")?;
-        let path = task_file(&name, context, self.play).ok_or_else(|| missing_file(&name, context, self.play, file.place()))?;
+        let path = task_file(&name, context, self.play)
+            .ok_or_else(|| missing_file(&name, context, self.play, file.place()))?;
         self.depth += 1;
         self.check_depth(&path).map_err(|e| e.at(file.place()))?;
         let items = self.compiler.loader.tasks(&path).map_err(|e| e.at(file.place()))?;
@@ -443,7 +556,11 @@ impl<'a> Unfold<'a> {
 fn without_rescue(step: &Step, block: u32) -> Step {
     let changed = |context: &Context| {
         let mut context = context.clone();
-        context.sections.iter_mut().filter(|section| section.block == block).for_each(|section| section.rescues = false);
+        context
+            .sections
+            .iter_mut()
+            .filter(|section| section.block == block)
+            .for_each(|section| section.rescues = false);
         Arc::new(context)
     };
     Step { context: changed(&step.context), outer: changed(&step.outer), ..step.clone() }
@@ -452,13 +569,26 @@ fn without_rescue(step: &Step, block: u32) -> Step {
 /// Returns true if a legacy `include` can be expanded statically, because it does not depend on a
 /// host.
 fn is_import(task: &Task) -> bool {
-    let file = task.action.args.iter().find(|(k, _)| k == "file").map(|(_, v)| v).or(task.action.free_form.as_ref());
-    task.looped.is_none() && task.action.templates.is_empty() && file.is_some_and(|file| !super::check::has_template(file))
+    let file = task
+        .action
+        .args
+        .iter()
+        .find(|(k, _)| k == "file")
+        .map(|(_, v)| v)
+        .or(task.action.free_form.as_ref());
+    task.looped.is_none()
+        && task.action.templates.is_empty()
+        && file.is_some_and(|file| !super::check::has_template(file))
 }
 
 /// Returns the variables passed as arguments to a legacy `include`.
 pub(crate) fn included_variables(task: &Task) -> Vars {
-    task.action.args.iter().filter(|(name, _)| !["file", "apply"].contains(&name.as_str())).cloned().collect()
+    task.action
+        .args
+        .iter()
+        .filter(|(name, _)| !["file", "apply"].contains(&name.as_str()))
+        .cloned()
+        .collect()
 }
 
 /// Returns the action of a `meta` task, such as `flush_handlers`.
@@ -480,7 +610,8 @@ fn failure_is_fatal(task: &Task, context: &Context) -> bool {
     task.looped.is_none() && !forgiven && !rescued
 }
 
-/// Builds an implicit task, such as the one that gathers facts at the start of a play or checks the arguments of a role.
+/// Builds an implicit task, such as the one that gathers facts at the start of a play or checks the
+/// arguments of a role.
 fn own_task(module: &str, place: Place, path: &Path, name: Node, args: Vars) -> Task {
     Task {
         action: Action {
@@ -523,5 +654,8 @@ pub(crate) fn named_at(task: &Task) -> Place {
 /// Returns the error for includes of `what` that are nested more than `DEPTH` levels deep.
 fn recursive(what: &str) -> Box<Diagnostic> {
     let summary = format!("`{what}` includes itself: more than {DEPTH} levels deep");
-    Box::new(Diagnostic::input(summary).hint("break the circle, or put a condition on a dynamic include"))
+    Box::new(
+        Diagnostic::input(summary)
+            .hint("break the circle, or put a condition on a dynamic include"),
+    )
 }

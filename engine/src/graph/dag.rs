@@ -27,7 +27,8 @@ pub enum Vertex {
         step: Arc<Step>,
         /// The host.
         host: Arc<str>,
-        /// True if all hosts have reached this point, and wait until this step has read their variables.
+        /// True if all hosts have reached this point, and wait until this step has read their
+        /// variables.
         level: bool,
     },
     /// A step that one host runs on behalf of all these hosts (`run_once`).
@@ -103,7 +104,12 @@ pub type Tails = IndexMap<Arc<str>, NodeIndex>;
 pub type Fragment = (Vec<Arc<Step>>, Hosts);
 
 /// Adds steps for hosts, after the node `entry` if it is given. Returns the last node of each host.
-pub fn append(dag: &mut Dag, fragments: &[Fragment], entry: Option<NodeIndex>, order: &Order<'_>) -> Tails {
+pub fn append(
+    dag: &mut Dag,
+    fragments: &[Fragment],
+    entry: Option<NodeIndex>,
+    order: &Order<'_>,
+) -> Tails {
     let mut tails = Tails::default();
     for (steps, hosts) in fragments {
         if let Some(entry) = entry {
@@ -112,7 +118,14 @@ pub fn append(dag: &mut Dag, fragments: &[Fragment], entry: Option<NodeIndex>, o
             }
         }
         // Earlier steps may have changed files on the controller.
-        let mut track = GraphBuilder { dag, hosts, tails: &mut tails, order, observed: false, stirred: entry.is_some() };
+        let mut track = GraphBuilder {
+            dag,
+            hosts,
+            tails: &mut tails,
+            order,
+            observed: false,
+            stirred: entry.is_some(),
+        };
         steps.iter().for_each(|step| track.add(step));
     }
     tails
@@ -154,7 +167,8 @@ pub fn barrier(dag: &mut Dag, after: NodeIndex, hosts: &Hosts) -> NodeIndex {
 pub fn wait_as(dag: &mut Dag, node: NodeIndex, step: &Step) {
     let same = |at: &NodeIndex| matches!(&dag[*at], Vertex::Run { step: other, .. } if other.id == step.id);
     let same: Vec<NodeIndex> = dag.node_indices().filter(same).collect();
-    let before: Vec<NodeIndex> = same.into_iter().flat_map(|at| dag.neighbors_directed(at, Direction::Incoming)).collect();
+    let before: Vec<NodeIndex> =
+        same.into_iter().flat_map(|at| dag.neighbors_directed(at, Direction::Incoming)).collect();
     connect(dag, before.into_iter(), node);
 }
 
@@ -180,7 +194,8 @@ struct GraphBuilder<'a> {
 }
 
 impl GraphBuilder<'_> {
-    /// Adds the nodes of one step for these hosts, with the barriers that it needs before and after it.
+    /// Adds the nodes of one step for these hosts, with the barriers that it needs before and after
+    /// it.
     fn add(&mut self, step: &Arc<Step>) {
         let linear = self.order.strategy == Strategy::Linear;
         let all = || self.hosts.clone();
@@ -195,7 +210,11 @@ impl GraphBuilder<'_> {
             _ => {
                 let level = !linear || self.hosts.len() == 1 || self.synchronize_before(step);
                 for host in self.hosts.iter() {
-                    let node = self.dag.add_node(Vertex::Run { step: step.clone(), host: host.clone(), level });
+                    let node = self.dag.add_node(Vertex::Run {
+                        step: step.clone(),
+                        host: host.clone(),
+                        level,
+                    });
                     if let Some(before) = self.tails.insert(host.clone(), node) {
                         self.dag.add_edge(before, node, Edge::Order);
                     }
@@ -216,9 +235,15 @@ impl GraphBuilder<'_> {
         let observes = wide || needs.others || needs.files && self.stirred;
         let observed = std::mem::replace(&mut self.observed, observes);
         self.stirred = self.stirred && !observes || wide || step.is_include() || self.order.here;
-        let before: BTreeSet<NodeIndex> = self.hosts.iter().filter_map(|host| self.tails.get(host).copied()).collect();
+        let before: BTreeSet<NodeIndex> =
+            self.hosts.iter().filter_map(|host| self.tails.get(host).copied()).collect();
         // Hosts that come from one of these nodes have already synchronized.
-        let waited = |node: &NodeIndex| matches!(self.dag[*node], Vertex::Barrier { .. } | Vertex::Once { .. } | Vertex::Meet { .. });
+        let waited = |node: &NodeIndex| {
+            matches!(
+                self.dag[*node],
+                Vertex::Barrier { .. } | Vertex::Once { .. } | Vertex::Meet { .. }
+            )
+        };
         if observes && !(before.len() <= 1 && before.iter().all(waited)) {
             self.join(Vertex::Barrier { hosts: self.hosts.clone() });
         } else if observed && before.len() > 1 {
@@ -227,14 +252,16 @@ impl GraphBuilder<'_> {
         observes
     }
 
-    /// Adds the node at which an include or a flush of handlers is expanded: one for all hosts under the linear strategy, else one per
-    /// host.
+    /// Adds the node at which an include or a flush of handlers is expanded: one for all hosts
+    /// under the linear strategy, else one per host.
     fn unfold(&mut self, step: &Arc<Step>) {
         if self.order.strategy == Strategy::Linear {
             return self.join(Vertex::Unfold { step: step.clone(), hosts: self.hosts.clone() });
         }
         for host in self.hosts.iter() {
-            let node = self.dag.add_node(Vertex::Unfold { step: step.clone(), hosts: [host.clone()].into() });
+            let node = self
+                .dag
+                .add_node(Vertex::Unfold { step: step.clone(), hosts: [host.clone()].into() });
             if let Some(before) = self.tails.insert(host.clone(), node) {
                 self.dag.add_edge(before, node, Edge::Order);
             }
@@ -256,7 +283,8 @@ pub fn observes(step: &Step, order: &Order<'_>) -> bool {
 
 /// Returns true if the step runs on a machine other than its host.
 fn is_delegated(step: &Step) -> bool {
-    step.context.nearest("delegate_to").is_some() || step.task().is_some_and(|task| task.action.local)
+    step.context.nearest("delegate_to").is_some()
+        || step.task().is_some_and(|task| task.action.local)
 }
 
 /// Returns true if a step may observe or change more than its own host.
@@ -267,6 +295,8 @@ pub(crate) fn is_wide(step: &Step) -> bool {
     is_delegated(step)
         || match step.module() {
             name if controller_actions::has(name, Trait::ObservesOwnHostOnly) => false,
-            name => modules::registry::find(name).is_none_or(|module| module.effects == Effects::World),
+            name => {
+                modules::registry::find(name).is_none_or(|module| module.effects == Effects::World)
+            }
         }
 }

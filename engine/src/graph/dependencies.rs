@@ -42,11 +42,22 @@ const FILE_ACCESS_WORDS: [&str; 14] = [
 ];
 
 /// Modules that read files on the controller.
-const FILE_READING_MODULES: [&str; 8] = ["assemble", "binary", "copy", "k8s", "script", "synchronize", "unarchive", "uri"];
+const FILE_READING_MODULES: [&str; 8] =
+    ["assemble", "binary", "copy", "k8s", "script", "synchronize", "unarchive", "uri"];
 
 /// Loop lookups that read only variables.
-const VARIABLE_ONLY_LOOKUPS: [&str; 10] =
-    ["dict", "flattened", "indexed_items", "items", "list", "nested", "random_choice", "sequence", "subelements", "together"];
+const VARIABLE_ONLY_LOOKUPS: [&str; 10] = [
+    "dict",
+    "flattened",
+    "indexed_items",
+    "items",
+    "list",
+    "nested",
+    "random_choice",
+    "sequence",
+    "subelements",
+    "together",
+];
 
 /// What a step reads other than its own host.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -79,7 +90,12 @@ impl Dependencies {
         let hosts = inventory.hosts.values().flat_map(|host| [&host.vars, &host.files]);
         let groups = inventory.groups.values().flat_map(|group| [&group.vars, &group.files]);
         let PlaybookVars { groups: beside_groups, hosts: beside_hosts, .. } = &*beside;
-        for (name, var) in hosts.chain(groups).chain(beside_groups.values()).chain(beside_hosts.values()).flat_map(|vars| vars.iter()) {
+        for (name, var) in hosts
+            .chain(groups)
+            .chain(beside_groups.values())
+            .chain(beside_hosts.values())
+            .flat_map(|vars| vars.iter())
+        {
             outlook.here |= may_be_controller(name, || var.raw().to_string());
             if let Var::Source(node) = var {
                 outlook.define(name, node);
@@ -93,10 +109,16 @@ impl Dependencies {
         outlook
     }
 
-    /// Returns an index of the variables of a play and its roles, layered over the shared index `below`.
+    /// Returns an index of the variables of a play and its roles, layered over the shared index
+    /// `below`.
     pub fn over(below: Arc<Dependencies>, play: &PlayInstance) -> Dependencies {
         let here = below.here || play.batch.iter().any(|host| LOCAL_NAMES.contains(&host.as_str()));
-        let mut outlook = Dependencies { leads: below.leads, here, below: Some(below), ..Dependencies::default() };
+        let mut outlook = Dependencies {
+            leads: below.leads,
+            here,
+            below: Some(below),
+            ..Dependencies::default()
+        };
         outlook.define_all(&play.vars);
         read(&play.files).values().for_each(|vars| outlook.define_all(vars));
         read(&play.roles).iter().for_each(|role| outlook.define_role(role));
@@ -108,7 +130,12 @@ impl Dependencies {
         let mut seen = HashSet::new();
         for context in steps.iter().map(|step| &step.context) {
             self.here |= context.others.contains_key("connection");
-            for vars in context.vars.iter().chain(&context.params).filter(|vars| seen.insert(Arc::as_ptr(vars).cast::<()>())) {
+            for vars in context
+                .vars
+                .iter()
+                .chain(&context.params)
+                .filter(|vars| seen.insert(Arc::as_ptr(vars).cast::<()>()))
+            {
                 self.define_all(vars);
             }
             for role in std::iter::successors(context.role.as_ref(), |role| role.parent.as_ref()) {
@@ -119,9 +146,12 @@ impl Dependencies {
         }
     }
 
-    /// Indexes the variables, defaults and parameters of a role, and the variables of its dependencies.
+    /// Indexes the variables, defaults and parameters of a role, and the variables of its
+    /// dependencies.
     fn define_role(&mut self, role: &RoleInstance) {
-        [&role.vars, &role.defaults, &role.params].into_iter().for_each(|vars| self.define_all(vars));
+        [&role.vars, &role.defaults, &role.params]
+            .into_iter()
+            .for_each(|vars| self.define_all(vars));
         read(&role.dependencies).iter().for_each(|role| self.define_all(&role.vars));
     }
 
@@ -146,23 +176,39 @@ impl Dependencies {
     pub fn needs(&mut self, step: &Step, play: &PlayInstance) -> Needs {
         let Some(task) = step.task() else { return Needs::default() };
         let mut words = HashSet::new();
-        let expressions = step.context.when.iter().chain(&task.until).chain(&task.changed_when).chain(&task.failed_when);
-        expressions.chain(&task.loop_control).for_each(|node| collect_expression_words(node, &mut words));
+        let expressions = step
+            .context
+            .when
+            .iter()
+            .chain(&task.until)
+            .chain(&task.changed_when)
+            .chain(&task.failed_when);
+        expressions
+            .chain(&task.loop_control)
+            .for_each(|node| collect_expression_words(node, &mut words));
         let action = &task.action;
         // `assert` and `debug` accept conditions and variable names without braces.
         match step.module() {
-            "assert" | "debug" => action.args.iter().for_each(|(_, node)| collect_expression_words(node, &mut words)),
+            "assert" | "debug" => {
+                action.args.iter().for_each(|(_, node)| collect_expression_words(node, &mut words))
+            }
             _ => action.args.iter().for_each(|(_, node)| collect_template_words(node, &mut words)),
         }
-        let others = step.context.others.values().flatten().chain(&step.context.notify).chain(&task.notify);
-        let written =
-            others.chain(&action.free_form).chain(&action.templates).chain(&task.name).chain(task.looped.iter().map(|l| &l.items));
+        let others =
+            step.context.others.values().flatten().chain(&step.context.notify).chain(&task.notify);
+        let written = others
+            .chain(&action.free_form)
+            .chain(&action.templates)
+            .chain(&task.name)
+            .chain(task.looped.iter().map(|l| &l.items));
         written.for_each(|node| collect_template_words(node, &mut words));
         if step.module() == "template" {
             self.collect_file_words(step, play, &mut words);
         }
         let looks = task.looped.as_ref().and_then(|looped| looped.lookup.as_deref());
-        let looks = looks.is_some_and(|lookup| !VARIABLE_ONLY_LOOKUPS.contains(&lookup.rsplit('.').next().unwrap_or(lookup)));
+        let looks = looks.is_some_and(|lookup| {
+            !VARIABLE_ONLY_LOOKUPS.contains(&lookup.rsplit('.').next().unwrap_or(lookup))
+        });
         let needs = self.lead_to(words);
         Needs {
             files: needs.files
@@ -175,14 +221,30 @@ impl Dependencies {
 
     /// Adds to `words` the template identifiers in the file that a `template` step renders. If the
     /// file name is itself a template, uses all files in `templates` directories.
-    fn collect_file_words(&mut self, step: &Step, play: &PlayInstance, words: &mut HashSet<Box<str>>) {
-        let source = step.task().and_then(|task| task.action.args.iter().find(|(name, _)| name == "src"));
+    fn collect_file_words(
+        &mut self,
+        step: &Step,
+        play: &PlayInstance,
+        words: &mut HashSet<Box<str>>,
+    ) {
+        let source =
+            step.task().and_then(|task| task.action.args.iter().find(|(name, _)| name == "src"));
         let source = source.and_then(|(_, node)| node.as_str()).unwrap_or("{{ }}");
-        let role = std::iter::successors(step.context.role.as_ref(), |role| role.parent.as_ref()).map(|role| role.role.path.as_path());
+        let role = std::iter::successors(step.context.role.as_ref(), |role| role.parent.as_ref())
+            .map(|role| role.role.path.as_path());
         let folders = search::folders("templates", role, &step.context.dirs, Some(&play.dir));
         let files = match source.contains("{{") {
-            true => folders.iter().filter(|folder| folder.ends_with("templates")).flat_map(|folder| files_below(folder)).collect(),
-            false => folders.iter().map(|folder| folder.join(source)).find(|file| file.is_file()).into_iter().collect::<Vec<_>>(),
+            true => folders
+                .iter()
+                .filter(|folder| folder.ends_with("templates"))
+                .flat_map(|folder| files_below(folder))
+                .collect(),
+            false => folders
+                .iter()
+                .map(|folder| folder.join(source))
+                .find(|file| file.is_file())
+                .into_iter()
+                .collect::<Vec<_>>(),
         };
         for file in files {
             let known = self.files.entry(file.clone()).or_insert_with(|| {
@@ -201,11 +263,15 @@ impl Dependencies {
         let (mut needs, mut seen) = (Needs::default(), HashSet::new());
         let mut open: Vec<&str> = words.iter().map(|word| &**word).collect();
         while let Some(word) = open.pop().filter(|_| !needs.others) {
-            needs.others = OF_OTHERS.contains(&word) || self.leads && DYNAMIC_VARIABLE_WORDS.contains(&word);
-            needs.files |= FILE_ACCESS_WORDS.contains(&word) || DYNAMIC_VARIABLE_WORDS.contains(&word);
+            needs.others =
+                OF_OTHERS.contains(&word) || self.leads && DYNAMIC_VARIABLE_WORDS.contains(&word);
+            needs.files |=
+                FILE_ACCESS_WORDS.contains(&word) || DYNAMIC_VARIABLE_WORDS.contains(&word);
             if seen.insert(word) {
                 let below = self.below.iter().filter_map(|below| below.words.get(word));
-                open.extend(self.words.get(word).into_iter().chain(below).flatten().map(|word| &**word));
+                open.extend(
+                    self.words.get(word).into_iter().chain(below).flatten().map(|word| &**word),
+                );
             }
         }
         needs
@@ -234,12 +300,15 @@ fn collect_template_words(node: &Node, words: &mut HashSet<Box<str>>) {
     }
 }
 
-/// Adds to `words` the identifiers of a value whose strings are bare Jinja expressions, recursively.
+/// Adds to `words` the identifiers of a value whose strings are bare Jinja expressions,
+/// recursively.
 fn collect_expression_words(node: &Node, words: &mut HashSet<Box<str>>) {
     match node.data() {
         Data::Str(text) => words_in(text, words),
         Data::List(items) => items.iter().for_each(|item| collect_expression_words(item, words)),
-        Data::Map(pairs) => pairs.iter().for_each(|(_, value)| collect_expression_words(value, words)),
+        Data::Map(pairs) => {
+            pairs.iter().for_each(|(_, value)| collect_expression_words(value, words))
+        }
         _ => {}
     }
 }
@@ -249,7 +318,8 @@ fn templates_in(text: &str, words: &mut HashSet<Box<str>>) {
     let mut rest = text;
     while let Some(start) = rest.find("{{").into_iter().chain(rest.find("{%")).min() {
         let inside = &rest[start + 2..];
-        let end = inside.find("}}").into_iter().chain(inside.find("%}")).min().unwrap_or(inside.len());
+        let end =
+            inside.find("}}").into_iter().chain(inside.find("%}")).min().unwrap_or(inside.len());
         words_in(&inside[..end], words);
         rest = &inside[end..];
     }
@@ -266,7 +336,8 @@ fn words_in(text: &str, words: &mut HashSet<Box<str>>) {
 }
 
 fn files_below(folder: &Path) -> Vec<PathBuf> {
-    let entries = std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
+    let entries =
+        std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
     entries.flat_map(|path| if path.is_dir() { files_below(&path) } else { vec![path] }).collect()
 }
 
@@ -297,7 +368,9 @@ mod tests {
         outlook.words.insert("peers".into(), ["all".into()].into());
         outlook.words.insert("all".into(), ["hostvars".into(), "peers".into()].into());
         outlook.words.insert("own".into(), ["port".into()].into());
-        let lead_to = |outlook: &Dependencies, words: &[&str]| outlook.lead_to(words.iter().map(|word| Box::from(*word)).collect());
+        let lead_to = |outlook: &Dependencies, words: &[&str]| {
+            outlook.lead_to(words.iter().map(|word| Box::from(*word)).collect())
+        };
         assert!(lead_to(&outlook, &["peers"]).others);
         assert_eq!(lead_to(&outlook, &["own"]), Needs::default());
         assert_eq!(lead_to(&outlook, &["own", "lookup"]), Needs { others: false, files: true });

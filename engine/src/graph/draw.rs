@@ -15,25 +15,55 @@ pub type Play = (String, Dag);
 
 /// Renders plays as Graphviz DOT, with a cluster for each play.
 pub fn dot(plays: &[Play]) -> String {
-    let mut out = String::from("digraph engine {\n  rankdir=TB;\n  compound=true;\n  node [shape=box, fontname=\"sans-serif\"];\n");
+    let mut out = String::from(
+        "digraph engine {\n  rankdir=TB;\n  compound=true;\n  node [shape=box, fontname=\"sans-serif\"];\n",
+    );
     for (number, (name, dag)) in plays.iter().enumerate() {
         let _ = writeln!(out, "  subgraph cluster_{number} {{\n    label={};", dot_string(name));
         for node in dag.node_indices() {
-            let shape = if matches!(dag[node], Vertex::Barrier { .. } | Vertex::Gate | Vertex::Meet { .. }) { ", shape=point" } else { "" };
-            let _ = writeln!(out, "    p{number}n{} [label={}{shape}];", node.index(), dot_string(&label(&dag[node])));
+            let shape =
+                if matches!(dag[node], Vertex::Barrier { .. } | Vertex::Gate | Vertex::Meet { .. })
+                {
+                    ", shape=point"
+                } else {
+                    ""
+                };
+            let _ = writeln!(
+                out,
+                "    p{number}n{} [label={}{shape}];",
+                node.index(),
+                dot_string(&label(&dag[node]))
+            );
         }
         for edge in dag.edge_references() {
             let style = if *edge.weight() == Edge::Barrier { " [style=dashed]" } else { "" };
-            let _ = writeln!(out, "    p{number}n{} -> p{number}n{}{style};", edge.source().index(), edge.target().index());
+            let _ = writeln!(
+                out,
+                "    p{number}n{} -> p{number}n{}{style};",
+                edge.source().index(),
+                edge.target().index()
+            );
         }
         out.push_str("  }\n");
     }
     // Link consecutive plays with edges that end at the cluster borders.
-    let drawn: Vec<usize> = plays.iter().enumerate().filter(|(_, (_, dag))| dag.node_count() > 0).map(|(n, _)| n).collect();
+    let drawn: Vec<usize> = plays
+        .iter()
+        .enumerate()
+        .filter(|(_, (_, dag))| dag.node_count() > 0)
+        .map(|(n, _)| n)
+        .collect();
     for pair in drawn.windows(2) {
-        if let (Some(last), Some(first)) = (plays[pair[0]].1.node_indices().next_back(), plays[pair[1]].1.node_indices().next()) {
+        if let (Some(last), Some(first)) =
+            (plays[pair[0]].1.node_indices().next_back(), plays[pair[1]].1.node_indices().next())
+        {
             let (a, b) = (pair[0], pair[1]);
-            let _ = writeln!(out, "  p{a}n{} -> p{b}n{} [ltail=cluster_{a}, lhead=cluster_{b}];", last.index(), first.index());
+            let _ = writeln!(
+                out,
+                "  p{a}n{} -> p{b}n{} [ltail=cluster_{a}, lhead=cluster_{b}];",
+                last.index(),
+                first.index()
+            );
         }
     }
     out.push_str("}\n");
@@ -49,13 +79,20 @@ pub fn mermaid(plays: &[Play]) -> String {
         for node in dag.node_indices() {
             let id = format!("p{number}n{}", node.index());
             let _ = match dag[node] {
-                Vertex::Barrier { .. } | Vertex::Gate | Vertex::Meet { .. } => writeln!(out, "    {id}(( ))"),
+                Vertex::Barrier { .. } | Vertex::Gate | Vertex::Meet { .. } => {
+                    writeln!(out, "    {id}(( ))")
+                }
                 _ => writeln!(out, "    {id}[{}]", mermaid_text(&label(&dag[node]))),
             };
         }
         for edge in dag.edge_references() {
             let arrow = if *edge.weight() == Edge::Barrier { "-.->" } else { "-->" };
-            let _ = writeln!(out, "    p{number}n{} {arrow} p{number}n{}", edge.source().index(), edge.target().index());
+            let _ = writeln!(
+                out,
+                "    p{number}n{} {arrow} p{number}n{}",
+                edge.source().index(),
+                edge.target().index()
+            );
         }
         out.push_str("  end\n");
     }
@@ -68,7 +105,9 @@ pub fn mermaid(plays: &[Play]) -> String {
 fn label(vertex: &Vertex) -> String {
     match vertex {
         Vertex::Run { step, host, .. } => format!("{host}: {}", step_name(&step.kind)),
-        Vertex::Once { step, hosts } => format!("once for {} hosts: {}", hosts.len(), step_name(&step.kind)),
+        Vertex::Once { step, hosts } => {
+            format!("once for {} hosts: {}", hosts.len(), step_name(&step.kind))
+        }
         Vertex::Unfold { step, .. } => match step.kind {
             StepKind::Flush(_) => "run notified handlers".to_string(),
             _ => format!("unfold: {}", step_name(&step.kind)),
@@ -94,7 +133,15 @@ fn dot_string(text: &str) -> String {
 
 /// Returns `text` as an escaped, quoted, single-line Mermaid label.
 fn mermaid_text(text: &str) -> String {
-    format!("\"{}\"", line(text).replace('#', "#35;").replace('"', "#quot;").replace('<', "#lt;").replace('>', "#gt;").replace('\n', " "))
+    format!(
+        "\"{}\"",
+        line(text)
+            .replace('#', "#35;")
+            .replace('"', "#quot;")
+            .replace('<', "#lt;")
+            .replace('>', "#gt;")
+            .replace('\n', " ")
+    )
 }
 
 const BOX: (usize, usize) = (220, 30);
@@ -134,7 +181,8 @@ pub fn svg(plays: &[Play]) -> String {
 fn rows(dag: &Dag) -> Vec<Vec<NodeIndex>> {
     let mut depth: HashMap<NodeIndex, usize> = HashMap::new();
     for node in petgraph::algo::toposort(dag, None).unwrap_or_default() {
-        let above = dag.neighbors_directed(node, Direction::Incoming).filter_map(|n| depth.get(&n)).max();
+        let above =
+            dag.neighbors_directed(node, Direction::Incoming).filter_map(|n| depth.get(&n)).max();
         depth.insert(node, above.map_or(0, |d| d + 1));
     }
     let mut rows = vec![Vec::new(); depth.values().max().map_or(0, |d| d + 1)];
@@ -150,7 +198,10 @@ fn draw_play(body: &mut String, dag: &Dag, rows: &[Vec<NodeIndex>], top: usize) 
     for (row, nodes) in rows.iter().enumerate() {
         let indent = (wide - nodes.len()) * (BOX.0 + GAP.0) / 2;
         for (column, node) in nodes.iter().enumerate() {
-            at.insert(*node, (MARGIN + GAP.0 + indent + column * (BOX.0 + GAP.0), top + row * (BOX.1 + GAP.1)));
+            at.insert(
+                *node,
+                (MARGIN + GAP.0 + indent + column * (BOX.0 + GAP.0), top + row * (BOX.1 + GAP.1)),
+            );
         }
     }
     for edge in dag.edge_references() {
@@ -167,7 +218,11 @@ fn draw_play(body: &mut String, dag: &Dag, rows: &[Vec<NodeIndex>], top: usize) 
     }
     for (row, node) in rows.iter().flatten().map(|n| (at[n], n)) {
         let full = label(&dag[*node]);
-        let short: String = if full.chars().count() > 32 { full.chars().take(31).chain(['…']).collect() } else { full.clone() };
+        let short: String = if full.chars().count() > 32 {
+            full.chars().take(31).chain(['…']).collect()
+        } else {
+            full.clone()
+        };
         let _ = writeln!(
             body,
             r##"<g><title>{}</title><rect x="{}" y="{}" width="{}" height="{}" rx="4" fill="#fff" stroke="#57606a"/><text x="{}" y="{}">{}</text></g>"##,

@@ -31,7 +31,8 @@ impl Continuation {
         self.node
     }
 
-    /// Lets the successors of this node start while it still runs. The node cannot change the graph after that.
+    /// Lets the successors of this node start while it still runs. The node cannot change the graph
+    /// after that.
     pub fn make(&self) {
         // This fails only if the walk has ended, in which case nothing is waiting.
         let _ = self.free.send(self.node);
@@ -50,9 +51,14 @@ where
     F: FnMut(N, Continuation) -> BoxFuture<'static, Growth<N, E>>,
 {
     let (free, mut freed) = unbounded_channel();
-    let mut running = if spread { Running::Spread(JoinSet::new()) } else { Running::InOrder(FuturesUnordered::new()) };
+    let mut running = if spread {
+        Running::Spread(JoinSet::new())
+    } else {
+        Running::InOrder(FuturesUnordered::new())
+    };
     let mut waiting = Waiting::default();
-    let mut ready: Vec<NodeIndex> = dag.node_indices().filter(|node| waiting.look_at(dag, *node)).collect();
+    let mut ready: Vec<NodeIndex> =
+        dag.node_indices().filter(|node| waiting.look_at(dag, *node)).collect();
     loop {
         for node in ready.drain(..) {
             let work = run(dag[node].clone(), Continuation { node, free: free.clone() });
@@ -88,7 +94,11 @@ impl<T: Send + 'static> Running<T> {
     async fn next(&mut self) -> Option<T> {
         match self {
             // Nodes are never aborted, so an error is a panic.
-            Running::Spread(all) => Some(all.join_next().await?.unwrap_or_else(|broken| std::panic::resume_unwind(broken.into_panic()))),
+            Running::Spread(all) => Some(
+                all.join_next()
+                    .await?
+                    .unwrap_or_else(|broken| std::panic::resume_unwind(broken.into_panic())),
+            ),
             Running::InOrder(all) => all.next().await,
         }
     }
@@ -107,7 +117,12 @@ struct Waiting {
 impl Waiting {
     /// Records that a node has finished or released its successors. Returns the nodes that can now
     /// start, in order.
-    fn release<N, E>(&mut self, dag: &mut StableDiGraph<N, E>, node: NodeIndex, growth: Growth<N, E>) -> Vec<NodeIndex> {
+    fn release<N, E>(
+        &mut self,
+        dag: &mut StableDiGraph<N, E>,
+        node: NodeIndex,
+        growth: Growth<N, E>,
+    ) -> Vec<NodeIndex> {
         if self.has_released(node) {
             return Vec::new();
         }
@@ -122,9 +137,13 @@ impl Waiting {
         self.free.get(node.index()).copied().unwrap_or(false)
     }
 
-    /// Counts and stores how many predecessors a node still waits for. Returns true if there are none.
+    /// Counts and stores how many predecessors a node still waits for. Returns true if there are
+    /// none.
     fn look_at<N, E>(&mut self, dag: &StableDiGraph<N, E>, node: NodeIndex) -> bool {
-        let count = dag.neighbors_directed(node, Direction::Incoming).filter(|before| !self.has_released(*before)).count();
+        let count = dag
+            .neighbors_directed(node, Direction::Incoming)
+            .filter(|before| !self.has_released(*before))
+            .count();
         if self.counts.len() <= node.index() {
             self.counts.resize(dag.node_count().max(node.index() + 1), 0);
         }
@@ -133,7 +152,12 @@ impl Waiting {
     }
 
     /// Lets a node change the graph, and updates the counts.
-    fn grow<N, E>(&mut self, dag: &mut StableDiGraph<N, E>, node: NodeIndex, grow: impl FnOnce(&mut StableDiGraph<N, E>, NodeIndex)) {
+    fn grow<N, E>(
+        &mut self,
+        dag: &mut StableDiGraph<N, E>,
+        node: NodeIndex,
+        grow: impl FnOnce(&mut StableDiGraph<N, E>, NodeIndex),
+    ) {
         // Nodes are never removed, so new ones have higher indices.
         let first = dag.node_count();
         let mut touched: Vec<NodeIndex> = dag.neighbors(node).collect();
@@ -171,7 +195,11 @@ mod tests {
     use std::sync::{Arc, Mutex};
 
     /// Returns the order in which nodes start (their name) and finish (their name in upper case).
-    fn trace(dag: &mut StableDiGraph<&'static str, ()>, grow_at: &'static str, makes_way: &'static str) -> Vec<String> {
+    fn trace(
+        dag: &mut StableDiGraph<&'static str, ()>,
+        grow_at: &'static str,
+        makes_way: &'static str,
+    ) -> Vec<String> {
         let seen = Arc::new(Mutex::new(Vec::new()));
         let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
         let log = seen.clone();
@@ -200,7 +228,8 @@ mod tests {
                         dag.add_edge(y, after, ());
                     }
                 };
-                Some(Box::new(grow) as Box<dyn FnOnce(&mut StableDiGraph<&'static str, ()>, NodeIndex) + Send>)
+                Some(Box::new(grow)
+                    as Box<dyn FnOnce(&mut StableDiGraph<&'static str, ()>, NodeIndex) + Send>)
             })
         }));
         std::mem::take(&mut *seen.lock().expect("not poisoned"))

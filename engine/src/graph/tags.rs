@@ -13,7 +13,8 @@ pub struct Selection {
 const SPECIAL_TAGS: [&str; 5] = ["all", "always", "never", "tagged", "untagged"];
 
 impl Selection {
-    /// Returns each tag of the selection, other than the special ones, with the option that names it.
+    /// Returns each tag of the selection, other than the special ones, with the option that names
+    /// it.
     pub(crate) fn named(&self) -> impl Iterator<Item = (&'static str, &str)> {
         let only = self.only.iter().map(|tag| ("--tags", tag.as_str()));
         let skip = self.skip.iter().map(|tag| ("--skip-tags", tag.as_str()));
@@ -25,7 +26,8 @@ impl Selection {
         let has = |wanted: &[String], name: &str| wanted.iter().any(|w| w == name);
         let shared = |wanted: &[String]| wanted.iter().any(|w| tags.contains(w));
         let tagged = tags.iter().any(|t| t != "untagged");
-        let is_in_selected_class = self.only.is_empty() || has(&self.only, "all") || has(&self.only, "tagged") && tagged;
+        let is_in_selected_class =
+            self.only.is_empty() || has(&self.only, "all") || has(&self.only, "tagged") && tagged;
         let wanted = has(tags, "always")
             || shared(&self.only)
             || is_in_selected_class && !has(tags, "never")
@@ -69,7 +71,11 @@ mod tests {
             (&[], &["tagged"], &["b"], false),
             (&[], &["untagged"], &[], false),
         ] {
-            assert_eq!(takes(only, skip, tags), expected, "tags {only:?} skip {skip:?} of {tags:?}");
+            assert_eq!(
+                takes(only, skip, tags),
+                expected,
+                "tags {only:?} skip {skip:?} of {tags:?}"
+            );
         }
     }
 }

@@ -69,7 +69,8 @@ impl Api {
         self.roots.get_or_init(|| self.find_roots()).clone()
     }
 
-    /// Asks the server for the base URLs of its v1 and v3 APIs. The configured URL may be that of the server or of its API.
+    /// Asks the server for the base URLs of its v1 and v3 APIs. The configured URL may be that of
+    /// the server or of its API.
     fn find_roots(&self) -> Result<Roots> {
         let url = &self.server.url;
         let (own, below) = (format!("{url}/"), format!("{url}/api/"));
@@ -79,7 +80,11 @@ impl Api {
         for root in order {
             match self.server.get_json(&root)? {
                 JsonResponse::Json(json) => {
-                    let at = |version: &str| json["available_versions"][version].as_str().map(|to| with_trailing_slash(joined(&root, to)));
+                    let at = |version: &str| {
+                        json["available_versions"][version]
+                            .as_str()
+                            .map(|to| with_trailing_slash(joined(&root, to)))
+                    };
                     if json["available_versions"].is_object() {
                         return Ok(Roots { roles: at("v1"), collections: at("v3") });
                     }
@@ -90,7 +95,8 @@ impl Api {
             }
         }
         let error = Diagnostic::new(Kind::Input, format!("there is no Galaxy API at {url}"));
-        let error = trouble.into_iter().flat_map(|trouble| trouble.notes).fold(error, Diagnostic::note);
+        let error =
+            trouble.into_iter().flat_map(|trouble| trouble.notes).fold(error, Diagnostic::note);
         Err(Box::new(
             error.hint("is the address of the server right? An automation hub has one for each repository, which ends in `/content/NAME/`"),
         ))
@@ -100,7 +106,9 @@ impl Api {
     /// collection API.
     fn versions_url(&self, name: &str) -> Result<Option<String>> {
         let (namespace, name) = name.split_once('.').unwrap_or((name, ""));
-        Ok(self.roots()?.collections.map(|root| format!("{root}collections/{}/{}/versions/", escaped(namespace), escaped(name))))
+        Ok(self.roots()?.collections.map(|root| {
+            format!("{root}collections/{}/{}/versions/", escaped(namespace), escaped(name))
+        }))
     }
 
     /// Returns the versions of a collection, or `None` if the server does not have it.
@@ -113,19 +121,30 @@ impl Api {
         let known = self.pages(&format!("{url}?limit=100"), &mut |json| {
             // Pulp and Galaxy call the list `data`; older servers call it `results`.
             let list = json["data"].as_array().or_else(|| json["results"].as_array())?;
-            versions.extend(list.iter().filter_map(|entry| version::parse(entry["version"].as_str()?)));
-            Some(json["links"]["next"].as_str().or_else(|| json["next"].as_str()).map(str::to_owned))
+            versions
+                .extend(list.iter().filter_map(|entry| version::parse(entry["version"].as_str()?)));
+            Some(
+                json["links"]["next"].as_str().or_else(|| json["next"].as_str()).map(str::to_owned),
+            )
         })?;
         Ok(known.then_some(versions))
     }
 
-    /// Passes each page of a paginated list to `read`, which returns the link to the next page, if any, or `None` for a malformed page.
-    /// Returns false if the first page does not exist.
-    fn pages(&self, first: &str, read: &mut dyn FnMut(&Json) -> Option<Option<String>>) -> Result<bool> {
+    /// Passes each page of a paginated list to `read`, which returns the link to the next page, if
+    /// any, or `None` for a malformed page. Returns false if the first page does not exist.
+    fn pages(
+        &self,
+        first: &str,
+        read: &mut dyn FnMut(&Json) -> Option<Option<String>>,
+    ) -> Result<bool> {
         let mut url = first.to_owned();
         for page in 0..MAX_PAGES {
             let Some(json) = self.server.json(&url)? else {
-                return if page == 0 { Ok(false) } else { Err(Box::new(self.odd(&url, "a page of its list is missing"))) };
+                return if page == 0 {
+                    Ok(false)
+                } else {
+                    Err(Box::new(self.odd(&url, "a page of its list is missing")))
+                };
             };
             match read(&json) {
                 None => return Err(Box::new(self.odd(&url, "that is no list"))),
@@ -144,7 +163,10 @@ impl Api {
 
     /// Returns the error for a response from `url` that does not follow Galaxy's documented API.
     fn odd(&self, url: &str, what: &str) -> Diagnostic {
-        let error = Diagnostic::new(Kind::System, format!("the galaxy server {} does not answer as documented: {what}", self.server.name));
+        let error = Diagnostic::new(
+            Kind::System,
+            format!("the galaxy server {} does not answer as documented: {what}", self.server.name),
+        );
         error.note(format!("asked for {url}"))
     }
 
@@ -163,12 +185,26 @@ impl Api {
                 version: version::parse(json["version"].as_str()?)?,
                 url: resolve_http_url(&url, json["download_url"].as_str()?)?,
                 sha256: json["artifact"]["sha256"].as_str()?.to_lowercase(),
-                dependencies: dependencies.map(|(name, range)| Some((name.clone(), text(range)?))).collect::<Option<_>>()?,
+                dependencies: dependencies
+                    .map(|(name, range)| Some((name.clone(), text(range)?)))
+                    .collect::<Option<_>>()?,
                 requires_ansible: text(&json["requires_ansible"]),
-                signatures: json["signatures"].as_array().into_iter().flatten().filter_map(|one| text(&one["signature"])).collect(),
+                signatures: json["signatures"]
+                    .as_array()
+                    .into_iter()
+                    .flatten()
+                    .filter_map(|one| text(&one["signature"]))
+                    .collect(),
             })
         })();
-        found.map(Some).ok_or_else(|| Box::new(self.odd(&url, "`version`, `download_url` or `artifact.sha256` is missing or wrong")))
+        found.map(Some).ok_or_else(|| {
+            Box::new(
+                self.odd(
+                    &url,
+                    "`version`, `download_url` or `artifact.sha256` is missing or wrong",
+                ),
+            )
+        })
     }
 
     /// Returns the requested version of a role, or its newest version. Returns `None` if the server
@@ -179,25 +215,40 @@ impl Api {
     pub fn role(&self, name: &str, wanted: Option<&str>) -> Result<Option<RoleInfo>> {
         let Some(root) = self.roots()?.roles else { return Ok(None) };
         let (owner, short) = name.split_once('.').unwrap_or(("", name));
-        let url = format!("{root}roles/?owner__username={}&name={}", escaped(owner), escaped(short));
+        let url =
+            format!("{root}roles/?owner__username={}&name={}", escaped(owner), escaped(short));
         let Some(json) = self.server.json(&url)? else { return Ok(None) };
-        let Some(role) = json["results"].as_array().and_then(|results| results.first()) else { return Ok(None) };
-        let id = role["id"].as_u64().map(|id| id.to_string()).or_else(|| role["id"].as_str().map(escaped));
+        let Some(role) = json["results"].as_array().and_then(|results| results.first()) else {
+            return Ok(None);
+        };
+        let id = role["id"]
+            .as_u64()
+            .map(|id| id.to_string())
+            .or_else(|| role["id"].as_str().map(escaped));
         let id = id.ok_or_else(|| Box::new(self.odd(&url, "the role has no `id`")))?;
         let mut tags: Vec<(String, Option<String>)> = Vec::new();
         self.pages(&format!("{root}roles/{id}/versions/?page_size=50"), &mut |json| {
-            let text = |value: &Json| value.as_str().filter(|text| !text.is_empty()).map(str::to_owned);
+            let text =
+                |value: &Json| value.as_str().filter(|text| !text.is_empty()).map(str::to_owned);
             let list = json["results"].as_array()?.iter();
-            tags.extend(
-                list.filter_map(|entry| Some((text(&entry["name"])?, text(&entry["source"]).or_else(|| text(&entry["download_url"]))))),
-            );
+            tags.extend(list.filter_map(|entry| {
+                Some((
+                    text(&entry["name"])?,
+                    text(&entry["source"]).or_else(|| text(&entry["download_url"])),
+                ))
+            }));
             Some(json["next_link"].as_str().or_else(|| json["next"].as_str()).map(str::to_owned))
         })?;
-        let newest = tags.iter().max_by_key(|(tag, _)| version::loose(tag)).map(|(tag, _)| tag.clone());
-        let branch = role["github_branch"].as_str().filter(|branch| !branch.is_empty()).unwrap_or("master");
+        let newest =
+            tags.iter().max_by_key(|(tag, _)| version::loose(tag)).map(|(tag, _)| tag.clone());
+        let branch =
+            role["github_branch"].as_str().filter(|branch| !branch.is_empty()).unwrap_or("master");
         let version = wanted.map(str::to_owned).or(newest).unwrap_or_else(|| branch.to_owned());
         let source = tags.iter().find(|(tag, _)| *tag == version);
-        if source.is_none() && !tags.is_empty() && wanted.is_some_and(|wanted| wanted != branch && !looks_like_commit(wanted)) {
+        if source.is_none()
+            && !tags.is_empty()
+            && wanted.is_some_and(|wanted| wanted != branch && !looks_like_commit(wanted))
+        {
             let error = Diagnostic::input(format!("the role `{name}` has no version `{version}`"));
             let mut known: Vec<&str> = tags.iter().map(|(tag, _)| tag.as_str()).collect();
             known.sort_by_key(|tag| std::cmp::Reverse(version::loose(tag)));
@@ -206,11 +257,18 @@ impl Api {
         }
         let repository = || {
             let part = |key: &str| role[key].as_str().filter(|part| !part.is_empty());
-            Some(format!("https://github.com/{}/{}/archive/{version}.tar.gz", escaped(part("github_user")?), escaped(part("github_repo")?)))
+            Some(format!(
+                "https://github.com/{}/{}/archive/{version}.tar.gz",
+                escaped(part("github_user")?),
+                escaped(part("github_repo")?)
+            ))
         };
-        let address = source.and_then(|(_, source)| source.as_ref()).and_then(|source| resolve_http_url(&url, source));
-        let address =
-            address.or_else(repository).ok_or_else(|| Box::new(self.odd(&url, "the role has no `github_user` and `github_repo`")))?;
+        let address = source
+            .and_then(|(_, source)| source.as_ref())
+            .and_then(|source| resolve_http_url(&url, source));
+        let address = address.or_else(repository).ok_or_else(|| {
+            Box::new(self.odd(&url, "the role has no `github_user` and `github_repo`"))
+        })?;
         Ok(Some(RoleInfo { version, url: address }))
     }
 }
@@ -223,7 +281,10 @@ impl Api {
     /// # Errors
     /// Fails if the server rejects the upload.
     pub fn publish(&self, file: &str, bytes: &[u8]) -> Result<Option<String>> {
-        let root = self.roots()?.collections.ok_or_else(|| Box::new(self.odd(&self.server.url, "it has no API for collections")))?;
+        let root = self
+            .roots()?
+            .collections
+            .ok_or_else(|| Box::new(self.odd(&self.server.url, "it has no API for collections")))?;
         let url = format!("{root}artifacts/collections/");
         let digest = HEXLOWER.encode(&Sha256::digest(bytes));
         // The content cannot contain its own digest, so this boundary is safe.
@@ -231,12 +292,22 @@ impl Api {
         let name = file.replace(['"', '\r', '\n', '\\'], "_");
         let mut body =
             format!("--{boundary}\r\nContent-Disposition: form-data; name=\"sha256\"\r\n\r\n{digest}\r\n--{boundary}\r\n").into_bytes();
-        let head =
-            format!("Content-Disposition: form-data; name=\"file\"; filename=\"{name}\"\r\nContent-Type: application/octet-stream\r\n\r\n");
-        body.extend([head.as_bytes(), bytes, format!("\r\n--{boundary}--\r\n").as_bytes()].concat());
+        let head = format!(
+            "Content-Disposition: form-data; name=\"file\"; filename=\"{name}\"\r\nContent-Type: application/octet-stream\r\n\r\n"
+        );
+        body.extend(
+            [head.as_bytes(), bytes, format!("\r\n--{boundary}--\r\n").as_bytes()].concat(),
+        );
         let mut request = self.server.request(&url)?;
-        request.headers.push(("Content-Type".into(), format!("multipart/form-data; boundary={boundary}")));
-        let request = Request { method: "POST".into(), body: Some(body), timeout: request.timeout * 10, ..request };
+        request
+            .headers
+            .push(("Content-Type".into(), format!("multipart/form-data; boundary={boundary}")));
+        let request = Request {
+            method: "POST".into(),
+            body: Some(body),
+            timeout: request.timeout * 10,
+            ..request
+        };
         let answer = self.server.ask(request)?;
         if !matches!(answer.status, Some(200..300)) {
             return Err(Box::new(self.server.refusal(&url, &answer)));
@@ -258,13 +329,25 @@ impl Api {
             match json["state"].as_str() {
                 Some("completed") => return Ok(()),
                 Some("failed" | "canceled") => {
-                    let error = Diagnostic::input(format!("{} refuses the collection", self.server.name));
-                    let messages = json["messages"].as_array().into_iter().flatten().filter(|one| one["level"] != "INFO");
-                    let said = messages.filter_map(|one| one["message"].as_str()).chain(json["error"]["description"].as_str());
-                    return Err(Box::new(said.take(20).fold(error, |error, said| error.note(said))));
+                    let error =
+                        Diagnostic::input(format!("{} refuses the collection", self.server.name));
+                    let messages = json["messages"]
+                        .as_array()
+                        .into_iter()
+                        .flatten()
+                        .filter(|one| one["level"] != "INFO");
+                    let said = messages
+                        .filter_map(|one| one["message"].as_str())
+                        .chain(json["error"]["description"].as_str());
+                    return Err(Box::new(
+                        said.take(20).fold(error, |error, said| error.note(said)),
+                    ));
                 }
                 _ if limit.is_some_and(|limit| started.elapsed() > limit) => {
-                    let error = Diagnostic::new(Kind::System, format!("{} still looks at the collection", self.server.name));
+                    let error = Diagnostic::new(
+                        Kind::System,
+                        format!("{} still looks at the collection", self.server.name),
+                    );
                     return Err(Box::new(error.note(format!("{task} tells how it goes on"))));
                 }
                 _ => std::thread::sleep(pause),

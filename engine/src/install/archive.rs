@@ -70,13 +70,17 @@ impl Tree {
         walk(bytes, &mut |path, member| {
             let entry = match member {
                 Member::Link(target) => Entry::Link(target),
-                Member::Same(other) => {
-                    tree.entries.get(&other).cloned().ok_or_else(|| entry_error(path, "is a link to what is not there"))?
-                }
+                Member::Same(other) => tree
+                    .entries
+                    .get(&other)
+                    .cloned()
+                    .ok_or_else(|| entry_error(path, "is a link to what is not there"))?,
                 Member::File(content, is_program) if is_metadata(path) => {
                     let mut text = Vec::new();
                     content.take(left + 1).read_to_end(&mut text)?;
-                    left = left.checked_sub(text.len() as u64).ok_or_else(|| entry_error(path, "is too large for what it says"))?;
+                    left = left
+                        .checked_sub(text.len() as u64)
+                        .ok_or_else(|| entry_error(path, "is too large for what it says"))?;
                     let digest = HEXLOWER.encode(&Sha256::digest(&text));
                     tree.texts.insert(path.to_owned(), text);
                     Entry::File(digest, is_program)
@@ -100,7 +104,10 @@ impl Tree {
             let entry = if path.is_symlink() {
                 Entry::Link(std::fs::read_link(&path)?.to_string_lossy().into_owned())
             } else {
-                Entry::File(digest_of(&mut File::open(&path)?)?, path.metadata()?.permissions().mode() & 0o111 != 0)
+                Entry::File(
+                    digest_of(&mut File::open(&path)?)?,
+                    path.metadata()?.permissions().mode() & 0o111 != 0,
+                )
             };
             tree.entries.insert(name, entry);
         }
@@ -113,8 +120,14 @@ impl Tree {
     pub fn enter(&mut self, folder: &str) {
         let root = if folder.is_empty() { String::new() } else { format!("{folder}/") };
         let inside = |path: &String| path.strip_prefix(&root).map(str::to_owned);
-        self.entries = std::mem::take(&mut self.entries).into_iter().filter_map(|(path, entry)| Some((inside(&path)?, entry))).collect();
-        self.texts = std::mem::take(&mut self.texts).into_iter().filter_map(|(path, text)| Some((inside(&path)?, text))).collect();
+        self.entries = std::mem::take(&mut self.entries)
+            .into_iter()
+            .filter_map(|(path, entry)| Some((inside(&path)?, entry)))
+            .collect();
+        self.texts = std::mem::take(&mut self.texts)
+            .into_iter()
+            .filter_map(|(path, text)| Some((inside(&path)?, text)))
+            .collect();
         self.root.push_str(&root);
         self.entries.remove(ROLE_INFO);
     }
@@ -124,7 +137,8 @@ impl Tree {
         self.texts.get(path).map(Vec::as_slice)
     }
 
-    /// Returns the digest of all content: the SHA-256 of one line for each file and link, sorted by path.
+    /// Returns the digest of all content: the SHA-256 of one line for each file and link, sorted by
+    /// path.
     pub fn digest(&self) -> String {
         let mut digest = Sha256::new();
         for (path, entry) in &self.entries {
@@ -146,7 +160,11 @@ impl Tree {
     pub fn unpack(&self, bytes: &[u8], folder: &Path) -> Result<(), String> {
         let mut copies = Vec::new();
         walk(bytes, &mut |path, member| {
-            let Some(inside) = path.strip_prefix(&self.root).filter(|inside| self.entries.contains_key(*inside)) else { return Ok(()) };
+            let Some(inside) =
+                path.strip_prefix(&self.root).filter(|inside| self.entries.contains_key(*inside))
+            else {
+                return Ok(());
+            };
             match member {
                 Member::File(content, is_program) => {
                     let target = folder.join(inside);
@@ -154,7 +172,11 @@ impl Tree {
                     // No symlinks exist yet, so this cannot write through one.
                     let mut file = File::create(&target)?;
                     io::copy(content, &mut file)?;
-                    file.set_permissions(Permissions::from_mode(if is_program { 0o755 } else { 0o644 }))?;
+                    file.set_permissions(Permissions::from_mode(if is_program {
+                        0o755
+                    } else {
+                        0o644
+                    }))?;
                 }
                 Member::Same(other) => copies.push((inside.to_owned(), other)),
                 Member::Link(_) => {}
@@ -163,10 +185,14 @@ impl Tree {
         })
         .map_err(|error| error.to_string())?;
         for (path, other) in copies {
-            let from = other.strip_prefix(&self.root).ok_or_else(|| format!("`{path}` is a link to a file outside"))?;
+            let from = other
+                .strip_prefix(&self.root)
+                .ok_or_else(|| format!("`{path}` is a link to a file outside"))?;
             let target = folder.join(&path);
-            let copy =
-                || std::fs::create_dir_all(target.parent().unwrap_or(folder)).and_then(|()| std::fs::copy(folder.join(from), &target));
+            let copy = || {
+                std::fs::create_dir_all(target.parent().unwrap_or(folder))
+                    .and_then(|()| std::fs::copy(folder.join(from), &target))
+            };
             copy().map_err(|error| format!("`{path}` cannot be written: {error}"))?;
         }
         for (path, entry) in &self.entries {
@@ -175,7 +201,8 @@ impl Tree {
                 return Err(format!("the link `{path}` leads out of it, to `{target}`"));
             }
             let link = folder.join(path);
-            let made = std::fs::create_dir_all(link.parent().unwrap_or(folder)).and_then(|()| std::os::unix::fs::symlink(target, &link));
+            let made = std::fs::create_dir_all(link.parent().unwrap_or(folder))
+                .and_then(|()| std::os::unix::fs::symlink(target, &link));
             made.map_err(|error| format!("the link `{path}` cannot be made: {error}"))?;
         }
         Ok(())
@@ -194,7 +221,9 @@ fn is_metadata(path: &str) -> bool {
         "meta/requirements.yml",
         "meta/runtime.yml",
     ];
-    ends.iter().any(|end| path.strip_suffix(end).is_some_and(|before| before.is_empty() || before.ends_with('/')))
+    ends.iter().any(|end| {
+        path.strip_suffix(end).is_some_and(|before| before.is_empty() || before.ends_with('/'))
+    })
 }
 
 /// Returns true if a symlink at `path` cannot escape the root directory. `..` is only allowed at
@@ -204,7 +233,9 @@ fn stays_inside(path: &str, target: &str) -> bool {
     let depth = path.matches('/').count();
     let parts: Vec<Component<'_>> = Path::new(target).components().collect();
     let up = parts.iter().take_while(|part| matches!(part, Component::ParentDir)).count();
-    up <= depth && !target.is_empty() && parts[up..].iter().all(|part| matches!(part, Component::Normal(_) | Component::CurDir))
+    up <= depth
+        && !target.is_empty()
+        && parts[up..].iter().all(|part| matches!(part, Component::Normal(_) | Component::CurDir))
 }
 
 /// Returns true for Python bytecode and git metadata.
@@ -254,7 +285,8 @@ fn walk(bytes: &[u8], visit: &mut dyn FnMut(&str, Member<'_>) -> io::Result<()>)
             return Err(entry_error(&path, "lies behind a link"));
         }
         let target = match member.link_name_bytes() {
-            Some(target) => String::from_utf8(target.into_owned()).map_err(|_| entry_error(&path, "leads to a name that is no text"))?,
+            Some(target) => String::from_utf8(target.into_owned())
+                .map_err(|_| entry_error(&path, "leads to a name that is no text"))?,
             None => String::new(),
         };
         if kind.is_file() || kind.is_contiguous() || kind.is_gnu_sparse() {
@@ -266,7 +298,10 @@ fn walk(bytes: &[u8], visit: &mut dyn FnMut(&str, Member<'_>) -> io::Result<()>)
         } else if kind.is_hard_link() {
             visit(&path, Member::Same(inner(target.as_bytes())?))?;
         } else {
-            return Err(entry_error(&path, "is a device or a pipe, which no role or collection needs"));
+            return Err(entry_error(
+                &path,
+                "is a device or a pipe, which no role or collection needs",
+            ));
         }
     }
     Ok(())
@@ -275,7 +310,8 @@ fn walk(bytes: &[u8], visit: &mut dyn FnMut(&str, Member<'_>) -> io::Result<()>)
 /// Returns the normalised path of an archive member. Fails if it is absolute, too long or not
 /// UTF-8, or contains `..`, a line break or NUL.
 fn inner(path: &[u8]) -> io::Result<String> {
-    let text = std::str::from_utf8(path).map_err(|_| entry_error(&String::from_utf8_lossy(path), "has a name that is no text"))?;
+    let text = std::str::from_utf8(path)
+        .map_err(|_| entry_error(&String::from_utf8_lossy(path), "has a name that is no text"))?;
     let mut parts = Vec::new();
     for part in Path::new(text).components() {
         match part {
@@ -293,11 +329,14 @@ fn inner(path: &[u8]) -> io::Result<String> {
     Ok(parts.join("/"))
 }
 
-/// Returns a reader that decompresses gzip, xz, zstd or bzip2, by the magic bytes, and passes anything else through.
+/// Returns a reader that decompresses gzip, xz, zstd or bzip2, by the magic bytes, and passes
+/// anything else through.
 fn decompressed(bytes: &[u8]) -> io::Result<Box<dyn Read + '_>> {
     Ok(match bytes {
         [0x1f, 0x8b, ..] => Box::new(flate2::read::MultiGzDecoder::new(bytes)),
-        [0xfd, b'7', b'z', b'X', b'Z', ..] => Box::new(liblzma::read::XzDecoder::new_multi_decoder(bytes)),
+        [0xfd, b'7', b'z', b'X', b'Z', ..] => {
+            Box::new(liblzma::read::XzDecoder::new_multi_decoder(bytes))
+        }
         [0x28, 0xb5, 0x2f, 0xfd, ..] => Box::new(zstd::Decoder::new(bytes)?),
         [b'B', b'Z', b'h', ..] => Box::new(Unpacker::bzip2(bytes)?),
         _ => Box::new(bytes),
@@ -312,8 +351,15 @@ impl Unpacker {
         let mut packed = tempfile::tempfile()?;
         packed.write_all(bytes)?;
         io::Seek::rewind(&mut packed)?;
-        let child = Command::new("bzip2").arg("-dc").stdin(packed).stdout(Stdio::piped()).stderr(Stdio::null()).spawn();
-        child.map(Unpacker).map_err(|error| io::Error::other(format!("it is packed with bzip2, which cannot be started: {error}")))
+        let child = Command::new("bzip2")
+            .arg("-dc")
+            .stdin(packed)
+            .stdout(Stdio::piped())
+            .stderr(Stdio::null())
+            .spawn();
+        child.map(Unpacker).map_err(|error| {
+            io::Error::other(format!("it is packed with bzip2, which cannot be started: {error}"))
+        })
     }
 }
 
@@ -340,7 +386,8 @@ struct Bounded<R> {
 impl<R: Read> Read for Bounded<R> {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
         let length = self.from.read(into)?;
-        let too_much = || io::Error::other(format!("it unpacks to more than {} GiB", UNPACKED >> 30));
+        let too_much =
+            || io::Error::other(format!("it unpacks to more than {} GiB", UNPACKED >> 30));
         self.left = self.left.checked_sub(length as u64).ok_or_else(too_much)?;
         Ok(length)
     }
@@ -348,13 +395,17 @@ impl<R: Read> Read for Bounded<R> {
 
 /// Returns the files and links below a directory by relative path, skipping git metadata, Python
 /// bytecode and `ignored` paths.
-pub fn files_below(folder: &Path, ignored: &dyn Fn(&str) -> bool) -> io::Result<BTreeMap<String, PathBuf>> {
+pub fn files_below(
+    folder: &Path,
+    ignored: &dyn Fn(&str) -> bool,
+) -> io::Result<BTreeMap<String, PathBuf>> {
     let (mut files, mut folders) = (BTreeMap::new(), vec![String::new()]);
     while let Some(below) = folders.pop() {
         for entry in std::fs::read_dir(folder.join(&below))? {
             let entry = entry?;
-            let name =
-                entry.file_name().into_string().map_err(|name| entry_error(&name.to_string_lossy(), "has a name that is no text"))?;
+            let name = entry.file_name().into_string().map_err(|name| {
+                entry_error(&name.to_string_lossy(), "has a name that is no text")
+            })?;
             let path = if below.is_empty() { name.clone() } else { format!("{below}/{name}") };
             if is_leftover(&path) || ignored(&path) {
                 continue;
@@ -377,7 +428,10 @@ pub fn files_below(folder: &Path, ignored: &dyn Fn(&str) -> bool) -> io::Result<
 /// Fails if a file, or the target of a link that points outside the archive, cannot be read.
 pub fn pack(files: &BTreeMap<String, PathBuf>, texts: &[(&str, &[u8])]) -> Result<Vec<u8>> {
     let pack = || -> io::Result<Vec<u8>> {
-        let mut archive = tar::Builder::new(flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::default()));
+        let mut archive = tar::Builder::new(flate2::write::GzEncoder::new(
+            Vec::new(),
+            flate2::Compression::default(),
+        ));
         let header = |size: u64, mode: u32| {
             let mut header = tar::Header::new_gnu();
             header.set_size(size);
@@ -395,7 +449,9 @@ pub fn pack(files: &BTreeMap<String, PathBuf>, texts: &[(&str, &[u8])]) -> Resul
                 header.set_entry_type(tar::EntryType::Directory);
                 archive.append_data(&mut header, &name[..at], io::empty())?;
             }
-            let target = std::fs::read_link(path).ok().and_then(|target| target.into_os_string().into_string().ok());
+            let target = std::fs::read_link(path)
+                .ok()
+                .and_then(|target| target.into_os_string().into_string().ok());
             if let Some(target) = target.filter(|target| stays_inside(name, target)) {
                 let mut header = header(0, 0o777);
                 header.set_entry_type(tar::EntryType::Symlink);
@@ -403,16 +459,23 @@ pub fn pack(files: &BTreeMap<String, PathBuf>, texts: &[(&str, &[u8])]) -> Resul
                 continue;
             }
             // A link that points outside the archive is replaced by its target's content.
-            let file = File::open(path).map_err(|error| entry_error(name, &format!("cannot be read: {error}")))?;
+            let file = File::open(path)
+                .map_err(|error| entry_error(name, &format!("cannot be read: {error}")))?;
             let about = file.metadata()?;
             if about.is_file() {
                 let mode = if about.permissions().mode() & 0o111 != 0 { 0o755 } else { 0o644 };
-                archive.append_data(&mut header(about.len(), mode), name, file.take(about.len()))?;
+                archive.append_data(
+                    &mut header(about.len(), mode),
+                    name,
+                    file.take(about.len()),
+                )?;
             }
         }
         archive.into_inner()?.finish()
     };
-    pack().map_err(|error| Box::new(Diagnostic::input(format!("the archive cannot be made: {error}"))))
+    pack().map_err(|error| {
+        Box::new(Diagnostic::input(format!("the archive cannot be made: {error}")))
+    })
 }
 
 /// Returns the SHA-256 of an archive's bytes, in hex.
@@ -466,7 +529,10 @@ mod tests {
             (&[("l", "-> ../x")], "leads out of it"),
             (&[("a/b/l", "-> ../../../x")], "leads out of it"),
             // `deep` points to a directory near the root, from which `../..` escapes.
-            (&[("a/b/deep", "-> ../../top"), ("top/x", ""), ("evil", "-> a/b/deep/../..")], "leads out of it"),
+            (
+                &[("a/b/deep", "-> ../../top"), ("top/x", ""), ("evil", "-> a/b/deep/../..")],
+                "leads out of it",
+            ),
             (&[("h", "== /etc/passwd")], "leads out of the archive"),
             (&[("h", "== none")], "is a link to what is not there"),
             (&[("d", "device")], "is a device or a pipe"),
@@ -478,7 +544,14 @@ mod tests {
 
     #[test]
     fn what_stays_inside_is_unpacked() {
-        let folder = unpacked(&[("./a/x", "one"), ("a/l", "-> x"), ("b/up", "-> ../a/x"), ("h", "== a/x"), ("a/x.pyc", "")]).unwrap();
+        let folder = unpacked(&[
+            ("./a/x", "one"),
+            ("a/l", "-> x"),
+            ("b/up", "-> ../a/x"),
+            ("h", "== a/x"),
+            ("a/x.pyc", ""),
+        ])
+        .unwrap();
         let read = |name: &str| std::fs::read_to_string(folder.path().join(name)).unwrap();
         assert_eq!([read("a/x"), read("a/l"), read("b/up"), read("h")], ["one"; 4]);
         assert!(!folder.path().join("a/x.pyc").exists());
@@ -503,9 +576,15 @@ mod tests {
     #[test]
     fn much_out_of_little_is_refused() {
         let mut bounded = Bounded { from: io::repeat(0), left: 10 };
-        assert!(io::copy(&mut bounded, &mut io::sink()).unwrap_err().to_string().contains("unpacks to more than"));
+        assert!(
+            io::copy(&mut bounded, &mut io::sink())
+                .unwrap_err()
+                .to_string()
+                .contains("unpacks to more than")
+        );
         let half = "x".repeat(MAX_METADATA_BYTES as usize / 2 + 1);
-        let error = Tree::read(&archive(&[("a/galaxy.yml", &half), ("b/galaxy.yml", &half)])).unwrap_err();
+        let error =
+            Tree::read(&archive(&[("a/galaxy.yml", &half), ("b/galaxy.yml", &half)])).unwrap_err();
         assert!(error.contains("`b/galaxy.yml` is too large"), "{error}");
         assert!(Tree::read(b"no archive at all").unwrap_err().contains("no archive"));
     }

@@ -26,7 +26,10 @@ impl Cache {
     /// Returns the cache file for a key, named by the key's hex digest or else by its SHA-256.
     /// Returns `None` if caching is off.
     fn path(&self, key: &str) -> Option<PathBuf> {
-        let name = match key.strip_prefix("sha256:").filter(|hex| hex.len() == 64 && hex.bytes().all(|byte| byte.is_ascii_hexdigit())) {
+        let name = match key
+            .strip_prefix("sha256:")
+            .filter(|hex| hex.len() == 64 && hex.bytes().all(|byte| byte.is_ascii_hexdigit()))
+        {
             Some(hex) => hex.to_owned(),
             None => HEXLOWER.encode(&Sha256::digest(key)),
         };
@@ -55,7 +58,10 @@ impl Cache {
             let mut file = tempfile::NamedTempFile::new_in(folder)?;
             file.write_all(bytes)?;
             file.persist(first).map_err(|error| error.error)?;
-            paths[1..].iter().filter(|path| *path != first).try_for_each(|path| link_or_copy(first, path))
+            paths[1..]
+                .iter()
+                .filter(|path| *path != first)
+                .try_for_each(|path| link_or_copy(first, path))
         };
         if let Err(error) = write() {
             tracing::debug!("not kept in {}: {error}", folder.display());

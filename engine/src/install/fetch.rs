@@ -23,18 +23,30 @@ pub fn download(url: &str, server: &Server) -> Result<LargeContent> {
     }
     let request = server.request(url)?;
     // Large archives take longer than API responses.
-    let request =
-        Request { timeout: request.timeout * 10, patience: request.timeout, limit: PACKED, decompress: false, use_netrc: true, ..request };
-    let answer = server
-        .send_with_retries(&request)
-        .map_err(|why| Box::new(Diagnostic::new(Kind::System, format!("{shown} cannot be downloaded: {why}"))))?;
+    let request = Request {
+        timeout: request.timeout * 10,
+        patience: request.timeout,
+        limit: PACKED,
+        decompress: false,
+        use_netrc: true,
+        ..request
+    };
+    let answer = server.send_with_retries(&request).map_err(|why| {
+        Box::new(Diagnostic::new(Kind::System, format!("{shown} cannot be downloaded: {why}")))
+    })?;
     match answer.status {
         Some(200) => Ok(answer.body),
         status => {
-            let said = format!("{shown} cannot be downloaded: the server answered {} {}", status.unwrap_or_default(), answer.reason);
+            let said = format!(
+                "{shown} cannot be downloaded: the server answered {} {}",
+                status.unwrap_or_default(),
+                answer.reason
+            );
             let error = Diagnostic::input(said);
             Err(Box::new(match status {
-                Some(404) => error.hint("is the version right? The tag, the release or the file may be gone"),
+                Some(404) => {
+                    error.hint("is the version right? The tag, the release or the file may be gone")
+                }
                 Some(401 | 403) => error.hint("a login for the server can stand in `~/.netrc`"),
                 _ => error,
             }))
@@ -51,7 +63,11 @@ pub fn file(path: &Path) -> Result<LargeContent> {
     let file = std::fs::File::open(path).map_err(|error| failed(&error))?;
     let length = file.metadata().map_err(|error| failed(&error))?.len();
     if length > PACKED {
-        return Err(Box::new(Diagnostic::input(format!("`{}` is larger than {} GiB", path.display(), PACKED >> 30))));
+        return Err(Box::new(Diagnostic::input(format!(
+            "`{}` is larger than {} GiB",
+            path.display(),
+            PACKED >> 30
+        ))));
     }
     LargeContent::read(file).map_err(|error| failed(&error))
 }
@@ -61,7 +77,8 @@ pub fn file(path: &Path) -> Result<LargeContent> {
 /// # Errors
 /// Fails if a file cannot be read.
 pub fn role_folder(folder: &Path) -> Result<LargeContent> {
-    let files = files_below(folder, &|_| false).map_err(|error| language::files::unreadable(folder, &error))?;
+    let files = files_below(folder, &|_| false)
+        .map_err(|error| language::files::unreadable(folder, &error))?;
     archive::pack(&files, &[]).map(LargeContent::from)
 }
 
@@ -82,13 +99,23 @@ pub fn collection_folder(folder: &Path, only_below: bool) -> Result<Vec<LargeCon
     if let Some(packed) = if only_below { None } else { one(folder)? } {
         return Ok(vec![packed]);
     }
-    let entries = std::fs::read_dir(folder).map_err(|error| language::files::unreadable(folder, &error))?;
-    let mut below: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).filter(|path| path.is_dir()).collect();
+    let entries =
+        std::fs::read_dir(folder).map_err(|error| language::files::unreadable(folder, &error))?;
+    let mut below: Vec<PathBuf> =
+        entries.flatten().map(|entry| entry.path()).filter(|path| path.is_dir()).collect();
     below.sort();
-    let packed: Vec<LargeContent> = below.iter().map(|folder| one(folder)).collect::<Result<Vec<_>>>()?.into_iter().flatten().collect();
+    let packed: Vec<LargeContent> = below
+        .iter()
+        .map(|folder| one(folder))
+        .collect::<Result<Vec<_>>>()?
+        .into_iter()
+        .flatten()
+        .collect();
     if packed.is_empty() {
         let error = Diagnostic::input(format!("there is no collection in `{}`", folder.display()));
-        return Err(Box::new(error.hint("a collection has a `galaxy.yml`, or a `MANIFEST.json` once it is built")));
+        return Err(Box::new(
+            error.hint("a collection has a `galaxy.yml`, or a `MANIFEST.json` once it is built"),
+        ));
     }
     Ok(packed)
 }
@@ -113,19 +140,29 @@ pub fn git(url: &str, version: Option<&str>, folder: Option<&str>) -> Result<Che
     let folder_below = folder.unwrap_or_default();
     for word in [url, version.unwrap_or_default(), folder_below] {
         if word.starts_with('-') {
-            return Err(Box::new(Diagnostic::input(format!("`{word}` begins with a dash: git would take it for an option"))));
+            return Err(Box::new(Diagnostic::input(format!(
+                "`{word}` begins with a dash: git would take it for an option"
+            ))));
         }
     }
-    let place = tempfile::tempdir().map_err(|error| Box::new(Diagnostic::new(Kind::System, format!("no folder for git: {error}"))))?;
+    let place = tempfile::tempdir().map_err(|error| {
+        Box::new(Diagnostic::new(Kind::System, format!("no folder for git: {error}")))
+    })?;
     let git = |words: &[&str]| run("git", words, place.path());
     let refused = |said: String| {
-        let error =
-            Diagnostic::input(format!("git cannot get {}{shown}", version.map(|version| format!("`{version}` of ")).unwrap_or_default()));
+        let error = Diagnostic::input(format!(
+            "git cannot get {}{shown}",
+            version.map(|version| format!("`{version}` of ")).unwrap_or_default()
+        ));
         Box::new(error.note(said).hint("does `git ls-remote` with this address work? The version is a tag, a branch or a commit"))
     };
     git(&["init", "--quiet", "--bare", "."])?.map_err(refused)?;
     // Make a local path absolute, because git runs in a different directory.
-    let whole = if url.contains(':') { url.into() } else { std::path::absolute(url).unwrap_or_else(|_| url.into()) };
+    let whole = if url.contains(':') {
+        url.into()
+    } else {
+        std::path::absolute(url).unwrap_or_else(|_| url.into())
+    };
     let url = whole.to_str().unwrap_or(url);
     let wanted = version.unwrap_or("HEAD");
     // Try a shallow fetch first, and fall back to a full fetch for servers that do not allow
@@ -134,14 +171,16 @@ pub fn git(url: &str, version: Option<&str>, folder: Option<&str>) -> Result<Che
         Ok(_) => "FETCH_HEAD",
         Err(said) => {
             let all = ["+refs/heads/*:refs/heads/*", "+refs/tags/*:refs/tags/*"];
-            git(&["fetch", "--quiet", "--", url, all[0], all[1]])?.map_err(|_| refused(said.clone()))?;
+            git(&["fetch", "--quiet", "--", url, all[0], all[1]])?
+                .map_err(|_| refused(said.clone()))?;
             wanted
         }
     };
     let commit = git(&["rev-parse", "--verify", "--quiet", &format!("{name}^{{commit}}")])?;
     let commit = commit.map_err(|_| refused("it has no such tag, branch or commit".into()))?;
     let commit = String::from_utf8_lossy(&commit).trim().to_owned();
-    let tree = if folder_below.is_empty() { commit.clone() } else { format!("{commit}:{folder_below}") };
+    let tree =
+        if folder_below.is_empty() { commit.clone() } else { format!("{commit}:{folder_below}") };
     let packed = place.path().join("packed.tar");
     let into = format!("--output={}", packed.display());
     git(&["archive", "--format=tar", &into, &tree])?.map_err(refused)?;
@@ -155,24 +194,47 @@ pub fn git(url: &str, version: Option<&str>, folder: Option<&str>) -> Result<Che
 pub fn mercurial(url: &str, version: Option<&str>) -> Result<Checkout> {
     let version = version.unwrap_or("default");
     if url.starts_with('-') || version.starts_with('-') {
-        return Err(Box::new(Diagnostic::input(format!("`{url}` or `{version}` begins with a dash: hg would take it for an option"))));
+        return Err(Box::new(Diagnostic::input(format!(
+            "`{url}` or `{version}` begins with a dash: hg would take it for an option"
+        ))));
     }
-    let place = tempfile::tempdir().map_err(|error| Box::new(Diagnostic::new(Kind::System, format!("no folder for hg: {error}"))))?;
-    let whole = if url.contains(':') { url.into() } else { std::path::absolute(url).unwrap_or_else(|_| url.into()) };
+    let place = tempfile::tempdir().map_err(|error| {
+        Box::new(Diagnostic::new(Kind::System, format!("no folder for hg: {error}")))
+    })?;
+    let whole = if url.contains(':') {
+        url.into()
+    } else {
+        std::path::absolute(url).unwrap_or_else(|_| url.into())
+    };
     let url = whole.to_str().unwrap_or(url);
-    let refused = |said: String| Box::new(Diagnostic::input(format!("hg cannot get `{version}` of {}", without_password(url))).note(said));
+    let refused = |said: String| {
+        Box::new(
+            Diagnostic::input(format!("hg cannot get `{version}` of {}", without_password(url)))
+                .note(said),
+        )
+    };
     let hg = |words: &[&str]| run("hg", words, place.path());
     hg(&["clone", "--quiet", "--noupdate", "--", url, "clone"])?.map_err(refused)?;
-    let commit = hg(&["--cwd", "clone", "log", "--template", "{node}", "--rev", version])?.map_err(refused)?;
-    hg(&["--cwd", "clone", "archive", "--rev", version, "--type", "tar", "../packed.tar"])?.map_err(refused)?;
-    Ok(Checkout { commit: String::from_utf8_lossy(&commit).trim().to_owned(), archive: file(&place.path().join("packed.tar"))? })
+    let commit = hg(&["--cwd", "clone", "log", "--template", "{node}", "--rev", version])?
+        .map_err(refused)?;
+    hg(&["--cwd", "clone", "archive", "--rev", version, "--type", "tar", "../packed.tar"])?
+        .map_err(refused)?;
+    Ok(Checkout {
+        commit: String::from_utf8_lossy(&commit).trim().to_owned(),
+        archive: file(&place.path().join("packed.tar"))?,
+    })
 }
 
 /// Runs a program non-interactively in `folder`. The inner result is its stdout, or its stderr if
 /// it fails. The outer error means that it could not be started.
 fn run(program: &str, words: &[&str], folder: &Path) -> Result<Result<Vec<u8>, String>> {
     let mut command = Command::new(program);
-    command.args(words).current_dir(folder).stdin(std::process::Stdio::null()).env("GIT_TERMINAL_PROMPT", "0").env("HGPLAIN", "1");
+    command
+        .args(words)
+        .current_dir(folder)
+        .stdin(std::process::Stdio::null())
+        .env("GIT_TERMINAL_PROMPT", "0")
+        .env("HGPLAIN", "1");
     // These variables would point git at an enclosing repository, for example when run from a git
     // hook.
     for name in ["GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_PREFIX"] {
@@ -180,7 +242,11 @@ fn run(program: &str, words: &[&str], folder: &Path) -> Result<Result<Vec<u8>, S
     }
     let output = output::of(&mut command, program).map_err(|error| {
         let error = Diagnostic::new(Kind::System, format!("`{program}` cannot be run: {error}"));
-        Box::new(error.hint(format!("install {program} on this machine: a requirement is in a repository")))
+        Box::new(
+            error.hint(format!(
+                "install {program} on this machine: a requirement is in a repository"
+            )),
+        )
     })?;
     let said = || String::from_utf8_lossy(&output.stderr).trim().to_owned();
     Ok(if output.status.success() { Ok(output.stdout) } else { Err(said()) })
@@ -191,11 +257,16 @@ fn run(program: &str, words: &[&str], folder: &Path) -> Result<Result<Vec<u8>, S
 /// # Errors
 /// Fails if it contains no collection.
 pub fn collections_in(sources: &LargeContent) -> Result<Vec<LargeContent>> {
-    let failed = |why: String| Box::new(Diagnostic::input(format!("the repository cannot be unpacked: {why}")));
+    let failed = |why: String| {
+        Box::new(Diagnostic::input(format!("the repository cannot be unpacked: {why}")))
+    };
     let place = tempfile::tempdir().map_err(|error| failed(error.to_string()))?;
-    archive::Tree::read(sources).and_then(|tree| tree.unpack(sources, place.path())).map_err(failed)?;
+    archive::Tree::read(sources)
+        .and_then(|tree| tree.unpack(sources, place.path()))
+        .map_err(failed)?;
     collection_folder(place.path(), false).map_err(|mut error| {
-        error.summary = error.summary.replace(&place.path().display().to_string(), "the repository");
+        error.summary =
+            error.summary.replace(&place.path().display().to_string(), "the repository");
         error
     })
 }

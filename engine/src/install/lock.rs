@@ -86,7 +86,8 @@ pub fn origin(requirement: &Requirement) -> (&'static str, String) {
 }
 
 impl Locked {
-    /// Returns true if this entry satisfies a requirement: its type, source and version, and its name if the requirement has one.
+    /// Returns true if this entry satisfies a requirement: its type, source and version, and its
+    /// name if the requirement has one.
     fn answers(&self, wanted: &Requirement, previews: bool) -> bool {
         let (how, source) = origin(wanted);
         if self.how != how || wanted.name.as_ref().is_some_and(|name| *name != self.name) {
@@ -94,12 +95,15 @@ impl Locked {
         }
         match &wanted.origin {
             Origin::Galaxy(_, name) if wanted.kind == Kind::Role => {
-                self.src.as_ref().unwrap_or(&self.name) == name && (wanted.version.is_none() || wanted.version == self.version)
+                self.src.as_ref().unwrap_or(&self.name) == name
+                    && (wanted.version.is_none() || wanted.version == self.version)
             }
             Origin::Galaxy(..) => wanted.range().is_ok_and(|range| self.lies_in(&range, previews)),
             _ => {
-                let version = if wanted.kind == Kind::Role { &self.version } else { &self.reference };
-                self.source == host::clients::http::without_password(&source) && wanted.version == *version
+                let version =
+                    if wanted.kind == Kind::Role { &self.version } else { &self.reference };
+                self.source == host::clients::http::without_password(&source)
+                    && wanted.version == *version
             }
         }
     }
@@ -128,15 +132,29 @@ impl Lock {
             Box::new(diagnostic.hint("take it out of version control again, or delete it: `engine install` makes a new one"))
         })?;
         if lock.version > VERSION {
-            let error = Diagnostic::input(format!("`{}` has version {}; this program reads up to {VERSION}", path.display(), lock.version));
+            let error = Diagnostic::input(format!(
+                "`{}` has version {}; this program reads up to {VERSION}",
+                path.display(),
+                lock.version
+            ));
             return Err(Box::new(error.hint("use the `engine` that wrote it, or a later one")));
         }
-        for (kind, entry) in
-            [(Kind::Collection, &lock.collections), (Kind::Role, &lock.roles)].iter().flat_map(|(k, l)| l.iter().map(|e| (*k, e)))
+        for (kind, entry) in [(Kind::Collection, &lock.collections), (Kind::Role, &lock.roles)]
+            .iter()
+            .flat_map(|(k, l)| l.iter().map(|e| (*k, e)))
         {
-            let is_name = if kind == Kind::Role { super::requirements::is_folder_name } else { super::requirements::is_collection_name };
+            let is_name = if kind == Kind::Role {
+                super::requirements::is_folder_name
+            } else {
+                super::requirements::is_collection_name
+            };
             if !is_name(&entry.name) {
-                return Err(Box::new(Diagnostic::input(format!("`{}` names a {} `{}`", path.display(), kind.word(), entry.name))));
+                return Err(Box::new(Diagnostic::input(format!(
+                    "`{}` names a {} `{}`",
+                    path.display(),
+                    kind.word(),
+                    entry.name
+                ))));
             }
         }
         Ok(Some(lock))
@@ -151,15 +169,17 @@ impl Lock {
         if std::fs::read_to_string(path).is_ok_and(|old| old == text) {
             return Ok(());
         }
-        language::files::write::shared(path, text.as_bytes())
-            .map_err(|error| Box::new(Diagnostic::input(format!("`{}` cannot be written: {error}", path.display()))))
+        language::files::write::shared(path, text.as_bytes()).map_err(|error| {
+            Box::new(Diagnostic::input(format!("`{}` cannot be written: {error}", path.display())))
+        })
     }
 
     /// Builds the lock for these packages, sorted by name.
     pub fn of<'a>(packages: impl IntoIterator<Item = &'a Package>) -> Lock {
         let mut lock = Lock::default();
         for package in packages {
-            let entries = if package.kind == Kind::Role { &mut lock.roles } else { &mut lock.collections };
+            let entries =
+                if package.kind == Kind::Role { &mut lock.roles } else { &mut lock.collections };
             entries.push(package.locked.clone());
         }
         lock.collections.sort_by(|one, other| one.name.cmp(&other.name));
@@ -179,13 +199,24 @@ impl Lock {
     ///
     /// # Errors
     /// Returns a description of the first requirement or dependency that is missing from the lock.
-    pub fn covers(&self, wanted: &[Requirement], previews: bool) -> Result<Vec<(Kind, &Locked)>, String> {
+    pub fn covers(
+        &self,
+        wanted: &[Requirement],
+        previews: bool,
+    ) -> Result<Vec<(Kind, &Locked)>, String> {
         let mut found: Vec<(Kind, &Locked)> = Vec::new();
         for requirement in wanted {
-            let answers: Vec<&Locked> =
-                self.entries(requirement.kind).iter().filter(|entry| entry.answers(requirement, previews)).collect();
+            let answers: Vec<&Locked> = self
+                .entries(requirement.kind)
+                .iter()
+                .filter(|entry| entry.answers(requirement, previews))
+                .collect();
             if answers.is_empty() {
-                let version = requirement.version.as_ref().map(|version| format!(" {version}")).unwrap_or_default();
+                let version = requirement
+                    .version
+                    .as_ref()
+                    .map(|version| format!(" {version}"))
+                    .unwrap_or_default();
                 return Err(format!(
                     "{} `{}`{version}, for which {} asks",
                     requirement.kind.word(),
@@ -204,7 +235,10 @@ impl Lock {
             }
             for (name, range) in &entry.dependencies {
                 let range = if kind == Kind::Collection { Range::parse(range).ok() } else { None };
-                let fits = |other: &&Locked| other.name == *name && range.as_ref().is_none_or(|range| other.lies_in(range, previews));
+                let fits = |other: &&Locked| {
+                    other.name == *name
+                        && range.as_ref().is_none_or(|range| other.lies_in(range, previews))
+                };
                 let Some(other) = self.entries(kind).iter().find(fits) else {
                     return Err(format!("{} `{name}`, which `{}` needs", kind.word(), entry.name));
                 };
@@ -230,7 +264,10 @@ mod tests {
             source: "https://galaxy.example.org".into(),
             ..Locked::default()
         };
-        let needy = Locked { dependencies: [("acme.base".to_owned(), ">=1.0.0".to_owned())].into(), ..entry("acme.tools", "2.0.0") };
+        let needy = Locked {
+            dependencies: [("acme.base".to_owned(), ">=1.0.0".to_owned())].into(),
+            ..entry("acme.tools", "2.0.0")
+        };
         Lock {
             collections: vec![entry("acme.base", "1.1.0"), needy, entry("acme.old", "1.0.0")],
             roles: vec![entry("acme.web", "v3")],
@@ -243,16 +280,29 @@ mod tests {
         let lock = lock();
         let covered = |kind: Kind, word: &str| {
             let names = lock.covers(&[of_word(kind, word).unwrap()], false);
-            names.map(|all| all.iter().map(|(_, entry)| entry.name.as_str()).collect::<Vec<_>>().join(" "))
+            names.map(|all| {
+                all.iter().map(|(_, entry)| entry.name.as_str()).collect::<Vec<_>>().join(" ")
+            })
         };
         assert_eq!(covered(Kind::Collection, "acme.tools").as_deref(), Ok("acme.tools acme.base"));
-        assert_eq!(covered(Kind::Collection, "acme.tools:>=2,<3").as_deref(), Ok("acme.tools acme.base"));
+        assert_eq!(
+            covered(Kind::Collection, "acme.tools:>=2,<3").as_deref(),
+            Ok("acme.tools acme.base")
+        );
         assert!(covered(Kind::Collection, "acme.tools:>=3").unwrap_err().contains("acme.tools"));
         assert_eq!(covered(Kind::Role, "acme.web").as_deref(), Ok("acme.web"));
-        assert!(covered(Kind::Role, "acme.web,v4").is_err() && covered(Kind::Role, "acme.none").is_err());
+        assert!(
+            covered(Kind::Role, "acme.web,v4").is_err()
+                && covered(Kind::Role, "acme.none").is_err()
+        );
         let mut without = lock.clone();
         without.collections.remove(0);
-        assert!(without.covers(&[of_word(Kind::Collection, "acme.tools").unwrap()], false).unwrap_err().contains("`acme.tools` needs"));
+        assert!(
+            without
+                .covers(&[of_word(Kind::Collection, "acme.tools").unwrap()], false)
+                .unwrap_err()
+                .contains("`acme.tools` needs")
+        );
     }
 
     #[test]
@@ -264,7 +314,8 @@ mod tests {
         assert_eq!(Lock::read(&path).unwrap(), Some(lock()));
         std::fs::write(&path, "version: 2\n").unwrap();
         assert!(Lock::read(&path).unwrap_err().summary.contains("version 2"));
-        std::fs::write(&path, "version: 1\nroles: [{name: ../../etc, type: git, source: x}]\n").unwrap();
+        std::fs::write(&path, "version: 1\nroles: [{name: ../../etc, type: git, source: x}]\n")
+            .unwrap();
         assert!(Lock::read(&path).unwrap_err().summary.contains("../../etc"));
     }
 }

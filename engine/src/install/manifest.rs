@@ -81,7 +81,9 @@ fn one_or_many<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Vec<
     })
 }
 
-fn nothing_or_map<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<BTreeMap<String, String>, D::Error> {
+fn nothing_or_map<'de, D: serde::Deserializer<'de>>(
+    deserializer: D,
+) -> Result<BTreeMap<String, String>, D::Error> {
     Ok(Option::deserialize(deserializer)?.unwrap_or_default())
 }
 
@@ -111,14 +113,17 @@ struct Listed {
 /// Fails if the archive has no manifest or its files do not match the manifest.
 pub fn check(tree: &mut Tree) -> Result<Collection, String> {
     let read = |path: &str| tree.text(path).ok_or_else(|| format!("there is no `{path}` in it"));
-    let wrong = |path: &str, error: &dyn std::fmt::Display| format!("its `{path}` cannot be read: {error}");
-    let manifest: Manifest = serde_json::from_slice(read("MANIFEST.json")?).map_err(|error| wrong("MANIFEST.json", &error))?;
+    let wrong =
+        |path: &str, error: &dyn std::fmt::Display| format!("its `{path}` cannot be read: {error}");
+    let manifest: Manifest = serde_json::from_slice(read("MANIFEST.json")?)
+        .map_err(|error| wrong("MANIFEST.json", &error))?;
     let files = read("FILES.json")?;
     let digest = HEXLOWER.encode(&Sha256::digest(files));
     if manifest.file_manifest_file.chksum_sha256.as_deref() != Some(digest.as_str()) {
         return Err("its `FILES.json` is another than `MANIFEST.json` says".into());
     }
-    let files: Files = serde_json::from_slice(files).map_err(|error| wrong("FILES.json", &error))?;
+    let files: Files =
+        serde_json::from_slice(files).map_err(|error| wrong("FILES.json", &error))?;
     let mut entries = BTreeMap::new();
     for name in ["MANIFEST.json", "FILES.json"] {
         entries.extend(tree.entries.remove_entry(name));
@@ -128,15 +133,21 @@ pub fn check(tree: &mut Tree) -> Result<Collection, String> {
         // a directory.
         let found = tree.entries.remove_entry(&listed.name);
         match (found, listed.chksum_sha256.filter(|_| listed.ftype == "file")) {
-            (Some((name, Entry::File(digest, is_program))), Some(said)) if digest == said.to_lowercase() => {
+            (Some((name, Entry::File(digest, is_program))), Some(said))
+                if digest == said.to_lowercase() =>
+            {
                 entries.insert(name, Entry::File(digest, is_program));
             }
             // The link's target is listed separately with its own digest.
             (Some((name, link @ Entry::Link(_))), _) => drop(entries.insert(name, link)),
             (None, None) => {}
             (None, Some(_)) if listed.name.ends_with(".pyc") => {}
-            (None, Some(_)) => return Err(format!("`{}` is missing, which `FILES.json` lists", listed.name)),
-            (Some(_), _) => return Err(format!("`{}` is another than `FILES.json` says", listed.name)),
+            (None, Some(_)) => {
+                return Err(format!("`{}` is missing, which `FILES.json` lists", listed.name));
+            }
+            (Some(_), _) => {
+                return Err(format!("`{}` is another than `FILES.json` says", listed.name));
+            }
         }
     }
     tree.entries = entries;
@@ -152,15 +163,27 @@ pub fn check(tree: &mut Tree) -> Result<Collection, String> {
 /// # Errors
 /// Fails if the file is invalid or lacks required fields.
 pub fn source(folder: &Path) -> Result<Option<Collection>> {
-    let Some(path) = ["galaxy.yml", "galaxy.yaml"].iter().map(|name| folder.join(name)).find(|path| path.is_file()) else {
+    let Some(path) = ["galaxy.yml", "galaxy.yaml"]
+        .iter()
+        .map(|name| folder.join(name))
+        .find(|path| path.is_file())
+    else {
         return Ok(None);
     };
-    let text = std::fs::read_to_string(&path).map_err(|error| language::files::unreadable(&path, &error))?;
+    let text = std::fs::read_to_string(&path)
+        .map_err(|error| language::files::unreadable(&path, &error))?;
     let info: Collection = serde_yaml::from_str(&text).map_err(|error| {
-        Box::new(Diagnostic::input(format!("`{}` does not say what the collection is", path.display())).note(error.to_string()))
+        Box::new(
+            Diagnostic::input(format!("`{}` does not say what the collection is", path.display()))
+                .note(error.to_string()),
+        )
     })?;
     if !super::requirements::is_collection_name(&info.full_name()) {
-        let error = Diagnostic::input(format!("`{}` names a collection `{}`", path.display(), info.full_name()));
+        let error = Diagnostic::input(format!(
+            "`{}` names a collection `{}`",
+            path.display(),
+            info.full_name()
+        ));
         return Err(Box::new(error.hint("`namespace` and `name` are of letters, digits and `_`")));
     }
     Ok(Some(info))
@@ -171,9 +194,19 @@ pub fn source(folder: &Path) -> Result<Option<Collection>> {
 /// # Errors
 /// Fails if a file cannot be read.
 pub fn build(folder: &Path, info: &Collection) -> Result<Vec<u8>> {
-    let failed = |error: std::io::Error| Box::new(Diagnostic::input(format!("`{}` cannot be read: {error}", folder.display())));
+    let failed = |error: std::io::Error| {
+        Box::new(Diagnostic::input(format!("`{}` cannot be read: {error}", folder.display())))
+    };
     let own = format!("{}-{}-*.tar.gz", info.namespace, info.name);
-    let never = ["galaxy.yml", "galaxy.yaml", "MANIFEST.json", "FILES.json", "*.retry", "tests/output", own.as_str()];
+    let never = [
+        "galaxy.yml",
+        "galaxy.yaml",
+        "MANIFEST.json",
+        "FILES.json",
+        "*.retry",
+        "tests/output",
+        own.as_str(),
+    ];
     let ignored = |path: &str| {
         never
             .iter()
@@ -183,13 +216,21 @@ pub fn build(folder: &Path, info: &Collection) -> Result<Vec<u8>> {
     };
     let mut files = files_below(folder, &ignored).map_err(failed)?;
     // A symlink to a directory outside the collection cannot be packed.
-    files.retain(|_, path| path.is_file() || path.read_link().is_ok_and(|target| target.is_relative() && path.is_dir()));
+    files.retain(|_, path| {
+        path.is_file() || path.read_link().is_ok_and(|target| target.is_relative() && path.is_dir())
+    });
     let listing = listing(&files).map_err(failed)?;
     let listing = format!("{:#}", json!({ "files": listing, "format": 1 }));
     let digest = HEXLOWER.encode(&Sha256::digest(&listing));
     let about = json!({ "name": "FILES.json", "ftype": "file", "chksum_type": "sha256", "chksum_sha256": digest, "format": 1 });
-    let manifest = format!("{:#}", json!({ "collection_info": info, "file_manifest_file": about, "format": 1 }));
-    archive::pack(&files, &[("MANIFEST.json", manifest.as_bytes()), ("FILES.json", listing.as_bytes())])
+    let manifest = format!(
+        "{:#}",
+        json!({ "collection_info": info, "file_manifest_file": about, "format": 1 })
+    );
+    archive::pack(
+        &files,
+        &[("MANIFEST.json", manifest.as_bytes()), ("FILES.json", listing.as_bytes())],
+    )
 }
 
 /// Returns the entries of `FILES.json`: every directory, and every file with its digest.
@@ -206,7 +247,11 @@ fn listing(files: &BTreeMap<String, PathBuf>) -> std::io::Result<Vec<Json>> {
                 list.push(entry(&name[..at], None));
             }
         }
-        let digest = if path.is_dir() { None } else { Some(HEXLOWER.encode(&Sha256::digest(std::fs::read(path)?))) };
+        let digest = if path.is_dir() {
+            None
+        } else {
+            Some(HEXLOWER.encode(&Sha256::digest(std::fs::read(path)?)))
+        };
         list.push(entry(name, digest));
     }
     Ok(list)
@@ -241,15 +286,17 @@ impl SignaturePolicy {
     /// # Errors
     /// Fails if `text` is not a valid count.
     pub fn count(text: &str) -> Result<(Required, bool)> {
-        let (strict, number) = text.trim().strip_prefix('+').map_or((false, text.trim()), |number| (true, number));
+        let (strict, number) =
+            text.trim().strip_prefix('+').map_or((false, text.trim()), |number| (true, number));
         let required = match number {
             "all" | "-1" => Some(Required::All),
             number => number.parse().ok().filter(|count| *count > 0).map(Required::Count),
         };
         let wrong = || {
             Box::new(
-                Diagnostic::new(Kind::Usage, format!("`{text}` is no number of signatures"))
-                    .hint("it is a number above 0 or `all`, with `+` in front if there must be one"),
+                Diagnostic::new(Kind::Usage, format!("`{text}` is no number of signatures")).hint(
+                    "it is a number above 0 or `all`, with `+` in front if there must be one",
+                ),
             )
         };
         Ok((required.ok_or_else(wrong)?, strict))
@@ -281,25 +328,41 @@ impl SignaturePolicy {
             signatures.len()
         ));
         let error = faults.into_iter().fold(error, Diagnostic::note);
-        Err(Box::new(error.hint(format!("are the keys of its authors in {}?", self.keyring.display()))))
+        Err(Box::new(
+            error.hint(format!("are the keys of its authors in {}?", self.keyring.display())),
+        ))
     }
 
     /// Verifies one detached manifest signature with `gpg`. Returns the failure reason, or `None`
     /// if the signature is valid or its errors are ignored.
     fn verify(&self, manifest: &[u8], signature: &[u8]) -> Result<Option<String>> {
         let failed = |error: std::io::Error| {
-            let error = Diagnostic::new(Kind::System, format!("signatures cannot be checked: {error}"));
-            Box::new(error.hint("install `gpg`, or leave signatures out with `--disable-gpg-verify`"))
+            let error =
+                Diagnostic::new(Kind::System, format!("signatures cannot be checked: {error}"));
+            Box::new(
+                error.hint("install `gpg`, or leave signatures out with `--disable-gpg-verify`"),
+            )
         };
         let place = tempfile::tempdir().map_err(failed)?;
         let at = |name: &str| place.path().join(name);
-        std::fs::write(at("manifest"), manifest).and_then(|()| std::fs::write(at("signature"), signature)).map_err(failed)?;
+        std::fs::write(at("manifest"), manifest)
+            .and_then(|()| std::fs::write(at("signature"), signature))
+            .map_err(failed)?;
         let mut command = std::process::Command::new("gpg");
-        command.args(["--batch", "--status-fd=1", "--no-default-keyring", "--keyring"]).arg(&self.keyring);
-        command.arg("--verify").arg(at("signature")).arg(at("manifest")).stdin(std::process::Stdio::null());
+        command
+            .args(["--batch", "--status-fd=1", "--no-default-keyring", "--keyring"])
+            .arg(&self.keyring);
+        command
+            .arg("--verify")
+            .arg(at("signature"))
+            .arg(at("manifest"))
+            .stdin(std::process::Stdio::null());
         let output = language::files::output::of(&mut command, "gpg").map_err(failed)?;
         let said = String::from_utf8_lossy(&output.stdout).into_owned();
-        let status: Vec<&str> = said.lines().filter_map(|line| line.strip_prefix("[GNUPG:] ")?.split(' ').next()).collect();
+        let status: Vec<&str> = said
+            .lines()
+            .filter_map(|line| line.strip_prefix("[GNUPG:] ")?.split(' ').next())
+            .collect();
         let faults = [
             "EXPSIG",
             "EXPKEYSIG",
@@ -318,9 +381,12 @@ impl SignaturePolicy {
         let mut found = status.iter().filter(|status| faults.contains(status)).peekable();
         if found.peek().is_none() {
             // The absence of errors is not enough: require an explicit `GOODSIG`.
-            return Ok((!status.contains(&"GOODSIG")).then(|| String::from_utf8_lossy(&output.stderr).trim().to_owned()));
+            return Ok((!status.contains(&"GOODSIG"))
+                .then(|| String::from_utf8_lossy(&output.stderr).trim().to_owned()));
         }
-        Ok(found.find(|status| !self.ignored.iter().any(|ignored| ignored == **status)).map(|status| format!("gpg says {status}")))
+        Ok(found
+            .find(|status| !self.ignored.iter().any(|ignored| ignored == **status))
+            .map(|status| format!("gpg says {status}")))
     }
 }
 
@@ -335,7 +401,10 @@ mod tests {
             std::fs::create_dir_all(path.parent().unwrap()).unwrap();
             std::fs::write(path, text).unwrap();
         };
-        write("galaxy.yml", "namespace: acme\nname: tools\nversion: 1.2.0\nlicense: MIT\ndependencies:\nbuild_ignore: [notes, '*.tmp']\n");
+        write(
+            "galaxy.yml",
+            "namespace: acme\nname: tools\nversion: 1.2.0\nlicense: MIT\ndependencies:\nbuild_ignore: [notes, '*.tmp']\n",
+        );
         write("plugins/modules/greet.py", "print()\n");
         write("notes/x", "");
         write("a.tmp", "");
@@ -349,8 +418,17 @@ mod tests {
         let info = source(folder.path()).unwrap().unwrap();
         let bytes = build(folder.path(), &info).unwrap();
         let mut archive = tar::Archive::new(flate2::read::GzDecoder::new(&bytes[..]));
-        let members = archive.entries().unwrap().map(|member| member.unwrap().path().unwrap().display().to_string());
-        let expected = ["MANIFEST.json", "FILES.json", "plugins", "plugins/modules", "plugins/modules/greet.py"];
+        let members = archive
+            .entries()
+            .unwrap()
+            .map(|member| member.unwrap().path().unwrap().display().to_string());
+        let expected = [
+            "MANIFEST.json",
+            "FILES.json",
+            "plugins",
+            "plugins/modules",
+            "plugins/modules/greet.py",
+        ];
         assert_eq!(members.collect::<Vec<_>>(), expected, "`ansible-galaxy` needs the folders too");
         let mut tree = Tree::read(&bytes).unwrap();
         let read = check(&mut tree).unwrap();
@@ -358,7 +436,10 @@ mod tests {
             (read.full_name().as_str(), read.version.as_deref(), read.license),
             ("acme.tools", Some("1.2.0"), vec!["MIT".to_owned()])
         );
-        assert_eq!(tree.entries.keys().collect::<Vec<_>>(), ["FILES.json", "MANIFEST.json", "plugins/modules/greet.py"]);
+        assert_eq!(
+            tree.entries.keys().collect::<Vec<_>>(),
+            ["FILES.json", "MANIFEST.json", "plugins/modules/greet.py"]
+        );
     }
 
     #[test]
@@ -369,14 +450,27 @@ mod tests {
         Tree::read(&built).unwrap().unpack(&built, unpacked.path()).unwrap();
         let checked = |change: &dyn Fn(&Path)| {
             change(unpacked.path());
-            let packed = archive::pack(&files_below(unpacked.path(), &|_| false).unwrap(), &[]).unwrap();
+            let packed =
+                archive::pack(&files_below(unpacked.path(), &|_| false).unwrap(), &[]).unwrap();
             let mut tree = Tree::read(&packed).unwrap();
             check(&mut tree).map(|_| tree.entries.contains_key("extra"))
         };
         assert_eq!(checked(&|at| std::fs::write(at.join("extra"), "").unwrap()), Ok(false));
         let module = "plugins/modules/greet.py";
-        assert!(checked(&|at| std::fs::write(at.join(module), "evil()").unwrap()).unwrap_err().contains("is another than"));
-        assert!(checked(&|at| std::fs::remove_file(at.join(module)).unwrap()).unwrap_err().contains("is missing"));
-        assert!(checked(&|at| std::fs::write(at.join("FILES.json"), "{}").unwrap()).unwrap_err().contains("is another than"));
+        assert!(
+            checked(&|at| std::fs::write(at.join(module), "evil()").unwrap())
+                .unwrap_err()
+                .contains("is another than")
+        );
+        assert!(
+            checked(&|at| std::fs::remove_file(at.join(module)).unwrap())
+                .unwrap_err()
+                .contains("is missing")
+        );
+        assert!(
+            checked(&|at| std::fs::write(at.join("FILES.json"), "{}").unwrap())
+                .unwrap_err()
+                .contains("is another than")
+        );
     }
 }

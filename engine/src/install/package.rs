@@ -42,7 +42,15 @@ pub struct Package {
 
 impl Package {
     fn new(kind: Kind, locked: Locked, content: Option<Content>) -> Package {
-        Package { kind, locked, content, needs: Vec::new(), is_kept: false, release: None, signatures: Vec::new() }
+        Package {
+            kind,
+            locked,
+            content,
+            needs: Vec::new(),
+            is_kept: false,
+            release: None,
+            signatures: Vec::new(),
+        }
     }
 
     /// Creates a package from its entry in a lock file, without content.
@@ -58,17 +66,23 @@ impl Package {
         let name = locked.name.clone();
         let refused = |why: String| {
             Box::new(
-                Diagnostic::input(format!("the role `{name}` cannot be installed: {why}")).note(format!("it comes from {}", locked.source)),
+                Diagnostic::input(format!("the role `{name}` cannot be installed: {why}"))
+                    .note(format!("it comes from {}", locked.source)),
             )
         };
         let mut tree = Tree::read(&bytes).map_err(refused)?;
         let starts = ["meta/main.yml", "meta/main.yaml", "tasks/main.yml", "tasks/main.yaml"];
         let found = starts.iter().find_map(|start| {
-            let roots =
-                tree.entries.keys().filter_map(|path| path.strip_suffix(start).filter(|root| root.is_empty() || root.ends_with('/')));
-            roots.min_by_key(|root| root.matches('/').count()).map(|root| root.trim_end_matches('/').to_owned())
+            let roots = tree.entries.keys().filter_map(|path| {
+                path.strip_suffix(start).filter(|root| root.is_empty() || root.ends_with('/'))
+            });
+            roots
+                .min_by_key(|root| root.matches('/').count())
+                .map(|root| root.trim_end_matches('/').to_owned())
         });
-        let root = found.ok_or_else(|| refused("there is neither `meta/main.yml` nor `tasks/main.yml` in it".into()))?;
+        let root = found.ok_or_else(|| {
+            refused("there is neither `meta/main.yml` nor `tasks/main.yml` in it".into())
+        })?;
         tree.enter(&root);
         let mut needs = Vec::new();
         for file in ["meta/main.yml", "meta/main.yaml", "meta/requirements.yml"] {
@@ -76,8 +90,12 @@ impl Package {
                 needs.extend(requirements::of_role(&name, file, text)?);
             }
         }
-        let dependencies =
-            needs.iter().map(|need| (need.name.clone().unwrap_or_default(), need.version.clone().unwrap_or_default())).collect();
+        let dependencies = needs
+            .iter()
+            .map(|need| {
+                (need.name.clone().unwrap_or_default(), need.version.clone().unwrap_or_default())
+            })
+            .collect();
         let content = (!matches!(locked.how.as_str(), "dir" | "subdirs")).then(|| tree.digest());
         let locked = Locked { content, dependencies, ..locked };
         Ok(Package { needs, ..Package::new(Kind::Role, locked, Some(Content { tree, bytes })) })
@@ -88,17 +106,35 @@ impl Package {
     /// # Errors
     /// Fails if the archive contains no collection, or its files do not match its manifest.
     pub fn collection(locked: Locked, bytes: LargeContent) -> Result<Package> {
-        let shown = if locked.name.is_empty() { locked.source.clone() } else { format!("`{}` from {}", locked.name, locked.source) };
-        let refused = |why: String| Box::new(Diagnostic::input(format!("the collection {shown} cannot be installed: {why}")));
+        let shown = if locked.name.is_empty() {
+            locked.source.clone()
+        } else {
+            format!("`{}` from {}", locked.name, locked.source)
+        };
+        let refused = |why: String| {
+            Box::new(Diagnostic::input(format!(
+                "the collection {shown} cannot be installed: {why}"
+            )))
+        };
         let mut tree = Tree::read(&bytes).map_err(refused)?;
         let info: Collection = manifest::check(&mut tree).map_err(refused)?;
-        let (name, version) = (info.full_name(), info.version.clone().unwrap_or_else(|| "0.0.0".into()));
+        let (name, version) =
+            (info.full_name(), info.version.clone().unwrap_or_else(|| "0.0.0".into()));
         let is_other = |wanted: &str, is: &str| !wanted.is_empty() && wanted != is;
-        if is_other(&locked.name, &name) || (locked.how == "galaxy" && is_other(locked.version.as_deref().unwrap_or_default(), &version)) {
+        if is_other(&locked.name, &name)
+            || (locked.how == "galaxy"
+                && is_other(locked.version.as_deref().unwrap_or_default(), &version))
+        {
             return Err(refused(format!("the archive holds {name} {version}")));
         }
         let content = (!matches!(locked.how.as_str(), "dir" | "subdirs")).then(|| tree.digest());
-        let locked = Locked { name, version: Some(version), content, dependencies: info.dependencies, ..locked };
+        let locked = Locked {
+            name,
+            version: Some(version),
+            content,
+            dependencies: info.dependencies,
+            ..locked
+        };
         Ok(Package::new(Kind::Collection, locked, Some(Content { tree, bytes })))
     }
 
@@ -153,11 +189,18 @@ pub fn direct(wanted: &Requirement, at: Option<&str>, api: &Api) -> Result<Vec<P
         ..Locked::default()
     };
     let read = if is_role { Package::role } else { Package::collection };
-    let mut packages = archives.into_iter().map(|bytes| read(locked.clone(), bytes)).collect::<Result<Vec<_>>>()?;
+    let mut packages = archives
+        .into_iter()
+        .map(|bytes| read(locked.clone(), bytes))
+        .collect::<Result<Vec<_>>>()?;
     if let Some(name) = &wanted.name {
         packages.retain(|package| package.locked.name == *name);
         if packages.is_empty() {
-            return Err(Box::new(Diagnostic::input(format!("there is no {} `{name}` in {}", wanted.kind.word(), locked.source))));
+            return Err(Box::new(Diagnostic::input(format!(
+                "there is no {} `{name}` in {}",
+                wanted.kind.word(),
+                locked.source
+            ))));
         }
     }
     Ok(packages)
@@ -170,21 +213,27 @@ pub fn again(kind: Kind, locked: &Locked, wanted: &[Requirement]) -> Requirement
         let (how, source) = lock::origin(requirement);
         requirement.kind == kind && how == locked.how && without_password(&source) == locked.source
     };
-    let origin = wanted.iter().find(same).map(|requirement| requirement.origin.clone()).unwrap_or_else(|| {
-        let source = locked.source.clone();
-        match locked.how.as_str() {
-            "git" => match source.split_once("#/") {
-                Some((url, folder)) => Origin::Git(url.into(), Some(folder.into())),
-                None => Origin::Git(source, None),
+    let origin =
+        wanted.iter().find(same).map(|requirement| requirement.origin.clone()).unwrap_or_else(
+            || {
+                let source = locked.source.clone();
+                match locked.how.as_str() {
+                    "git" => match source.split_once("#/") {
+                        Some((url, folder)) => Origin::Git(url.into(), Some(folder.into())),
+                        None => Origin::Git(source, None),
+                    },
+                    "hg" => Origin::Mercurial(source),
+                    "url" => Origin::Url(source),
+                    "file" => Origin::File(source.into()),
+                    "dir" => Origin::Folder(source.into()),
+                    "subdirs" => Origin::Subfolders(source.into()),
+                    _ => Origin::Galaxy(
+                        Some(source),
+                        locked.src.clone().unwrap_or_else(|| locked.name.clone()),
+                    ),
+                }
             },
-            "hg" => Origin::Mercurial(source),
-            "url" => Origin::Url(source),
-            "file" => Origin::File(source.into()),
-            "dir" => Origin::Folder(source.into()),
-            "subdirs" => Origin::Subfolders(source.into()),
-            _ => Origin::Galaxy(Some(source), locked.src.clone().unwrap_or_else(|| locked.name.clone())),
-        }
-    });
+        );
     Requirement {
         kind,
         name: if kind == Kind::Role { Some(locked.name.clone()) } else { None },

@@ -80,17 +80,27 @@ impl Places {
     pub fn target(&self, kind: Kind) -> Result<PathBuf> {
         let folders = if kind == Kind::Role { &self.roles } else { &self.collections };
         let can_write = |folder: &&PathBuf| {
-            let there = folder.ancestors().find(|above| above.exists() || above.as_os_str().is_empty()).unwrap_or(Path::new("."));
+            let there = folder
+                .ancestors()
+                .find(|above| above.exists() || above.as_os_str().is_empty())
+                .unwrap_or(Path::new("."));
             let there = if there.as_os_str().is_empty() { Path::new(".") } else { there };
             there.is_dir() && rustix::fs::access(there, Access::WRITE_OK | Access::EXEC_OK).is_ok()
         };
         let target = folders.iter().find(can_write).ok_or_else(|| {
-            let error =
-                Diagnostic::input(format!("none of the folders of {}s can be written: {}", kind.word(), language::files::listed(folders)));
+            let error = Diagnostic::input(format!(
+                "none of the folders of {}s can be written: {}",
+                kind.word(),
+                language::files::listed(folders)
+            ));
             let option = if kind == Kind::Role { "--roles-path" } else { "--collections-path" };
             Box::new(error.hint(format!("name another with `{option}`, or in `ansible.cfg`")))
         })?;
-        Ok(if kind == Kind::Role || target.ends_with("ansible_collections") { target.clone() } else { target.join("ansible_collections") })
+        Ok(if kind == Kind::Role || target.ends_with("ansible_collections") {
+            target.clone()
+        } else {
+            target.join("ansible_collections")
+        })
     }
 }
 
@@ -106,7 +116,9 @@ fn folder_of(kind: Kind, target: &Path, name: &str) -> PathBuf {
 fn info_file(kind: Kind, target: &Path, name: &str, version: &str) -> PathBuf {
     match kind {
         Kind::Role => target.join(name).join(ROLE_INFO),
-        Kind::Collection => target.join(format!("{name}-{}.info", version.replace('/', "_"))).join("engine.yml"),
+        Kind::Collection => {
+            target.join(format!("{name}-{}.info", version.replace('/', "_"))).join("engine.yml")
+        }
     }
 }
 
@@ -122,12 +134,16 @@ pub fn installed(kind: Kind, target: &Path, name: &str) -> Option<Installed> {
     };
     let (mut version, mut dependencies) = (None, BTreeMap::new());
     if kind == Kind::Collection {
-        let manifest =
-            std::fs::read(path.join("MANIFEST.json")).ok().and_then(|text| serde_json::from_slice::<serde_json::Value>(&text).ok());
-        let about = manifest.map(|manifest| manifest["collection_info"].clone()).unwrap_or_default();
+        let manifest = std::fs::read(path.join("MANIFEST.json"))
+            .ok()
+            .and_then(|text| serde_json::from_slice::<serde_json::Value>(&text).ok());
+        let about =
+            manifest.map(|manifest| manifest["collection_info"].clone()).unwrap_or_default();
         version = about["version"].as_str().map(str::to_owned);
         let needs = about["dependencies"].as_object().into_iter().flatten();
-        dependencies = needs.filter_map(|(name, range)| Some((name.clone(), range.as_str()?.to_owned()))).collect();
+        dependencies = needs
+            .filter_map(|(name, range)| Some((name.clone(), range.as_str()?.to_owned())))
+            .collect();
     }
     let info = read(version.as_deref().unwrap_or_default()).unwrap_or_default();
     Some(Installed {
@@ -143,9 +159,15 @@ pub fn installed(kind: Kind, target: &Path, name: &str) -> Option<Installed> {
 /// Returns everything that is installed in a directory, sorted by name.
 pub fn all_installed(kind: Kind, target: &Path) -> Vec<Installed> {
     let below = |folder: &Path| -> Vec<String> {
-        let entries = std::fs::read_dir(folder).into_iter().flatten().flatten().filter(|entry| entry.path().is_dir());
-        let mut names: Vec<String> =
-            entries.filter_map(|entry| entry.file_name().into_string().ok()).filter(|name| !name.starts_with('.')).collect();
+        let entries = std::fs::read_dir(folder)
+            .into_iter()
+            .flatten()
+            .flatten()
+            .filter(|entry| entry.path().is_dir());
+        let mut names: Vec<String> = entries
+            .filter_map(|entry| entry.file_name().into_string().ok())
+            .filter(|name| !name.starts_with('.'))
+            .collect();
         names.sort();
         names
     };
@@ -153,7 +175,13 @@ pub fn all_installed(kind: Kind, target: &Path) -> Vec<Installed> {
         Kind::Role => below(target),
         Kind::Collection => {
             let spaces = below(target).into_iter().filter(|name| !name.contains('.'));
-            spaces.flat_map(|space| below(&target.join(&space)).into_iter().map(move |name| format!("{space}.{name}"))).collect()
+            spaces
+                .flat_map(|space| {
+                    below(&target.join(&space))
+                        .into_iter()
+                        .map(move |name| format!("{space}.{name}"))
+                })
+                .collect()
         }
     };
     names.iter().filter_map(|name| installed(kind, target, name)).collect()
@@ -169,18 +197,24 @@ impl Installed {
     /// edited, or was created by hand.
     fn may_go(&self, kind: Kind) -> Result<()> {
         let refuse = |what: String| {
-            let error =
-                Diagnostic::input(format!("the {} `{}` {what}", kind.word(), self.name)).note(format!("it is in {}", self.path.display()));
-            Err(Box::new(error.hint("`--force` replaces it; another folder can be named in `ansible.cfg`")))
+            let error = Diagnostic::input(format!("the {} `{}` {what}", kind.word(), self.name))
+                .note(format!("it is in {}", self.path.display()));
+            Err(Box::new(
+                error.hint("`--force` replaces it; another folder can be named in `ansible.cfg`"),
+            ))
         };
         if self.path.is_symlink() {
             return refuse("is a link to a folder elsewhere, which nobody installed".into());
         }
         match &self.content {
-            Some(content) if Tree::of_folder(&self.path).is_ok_and(|tree| tree.digest() != *content) => {
+            Some(content)
+                if Tree::of_folder(&self.path).is_ok_and(|tree| tree.digest() != *content) =>
+            {
                 refuse("was edited since it was installed: its changes would be lost".into())
             }
-            None if self.version.is_none() => refuse("is there already, and was not installed from anywhere".into()),
+            None if self.version.is_none() => {
+                refuse("is there already, and was not installed from anywhere".into())
+            }
             _ => Ok(()),
         }
     }
@@ -198,8 +232,16 @@ pub fn put(package: &Package, target: &Path, force: bool) -> Result<Outcome> {
     if !force && before.as_ref().is_some_and(|before| before.is(locked)) {
         return Ok(Outcome::Kept);
     }
-    let failed = |why: String| Box::new(Diagnostic::input(format!("the {} `{}` cannot be installed: {why}", kind.word(), locked.name)));
-    let Some(content) = &package.content else { return Err(failed("its archive is not there".into())) };
+    let failed = |why: String| {
+        Box::new(Diagnostic::input(format!(
+            "the {} `{}` cannot be installed: {why}",
+            kind.word(),
+            locked.name
+        )))
+    };
+    let Some(content) = &package.content else {
+        return Err(failed("its archive is not there".into()));
+    };
     let digest = content.tree.digest();
     // Directory sources have no locked digest, so compare their current content.
     if !force && before.as_ref().is_some_and(|before| before.content.as_ref() == Some(&digest)) {
@@ -219,15 +261,24 @@ pub fn put(package: &Package, target: &Path, force: bool) -> Result<Outcome> {
     content.tree.unpack(&content.bytes, &fresh).map_err(failed)?;
     let version = locked.version.clone().or_else(|| locked.commit.clone()).unwrap_or_default();
     let is_collection = kind == Kind::Collection;
-    let info = Info { install_date: Some(now()), version: Some(version.clone()), archive: locked.archive.clone(), content: Some(digest) };
+    let info = Info {
+        install_date: Some(now()),
+        version: Some(version.clone()),
+        archive: locked.archive.clone(),
+        content: Some(digest),
+    };
     let info = serde_yaml::to_string(&info).unwrap_or_default();
-    let write = |path: &Path| std::fs::create_dir_all(path.parent().unwrap_or(around)).and_then(|()| std::fs::write(path, &info));
+    let write = |path: &Path| {
+        std::fs::create_dir_all(path.parent().unwrap_or(around))
+            .and_then(|()| std::fs::write(path, &info))
+    };
     if kind == Kind::Role {
         write(&fresh.join(ROLE_INFO)).map_err(io)?;
     }
     swap(&fresh, &folder, &beside.path().join("old")).map_err(io)?;
     if is_collection {
-        let shown = installed(kind, target, &locked.name).and_then(|now| now.version).unwrap_or(version);
+        let shown =
+            installed(kind, target, &locked.name).and_then(|now| now.version).unwrap_or(version);
         write(&info_file(kind, target, &locked.name, &shown)).map_err(io)?;
         remove_stale_info(target, &locked.name, &shown);
     }
@@ -236,7 +287,8 @@ pub fn put(package: &Package, target: &Path, force: bool) -> Result<Outcome> {
 
 /// Returns the current UTC time as readable text, to the second.
 fn now() -> String {
-    let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
+    let since =
+        std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
     let stamp = host::Moment::at(since, 0).stamp();
     format!("{} UTC", stamp.split('.').next().unwrap_or_default())
 }
@@ -248,7 +300,9 @@ fn swap(fresh: &Path, folder: &Path, old: &Path) -> std::io::Result<()> {
         Ok(()) => return Ok(()),
         Err(rustix::io::Errno::EXIST) => {}
         // Some file systems do not support rename flags.
-        Err(_) if !folder.exists() && !folder.is_symlink() => return std::fs::rename(fresh, folder),
+        Err(_) if !folder.exists() && !folder.is_symlink() => {
+            return std::fs::rename(fresh, folder);
+        }
         Err(_) => {}
     }
     if rustix::fs::renameat_with(CWD, fresh, CWD, folder, RenameFlags::EXCHANGE).is_ok() {
@@ -275,11 +329,17 @@ fn remove_stale_info(target: &Path, name: &str, version: &str) {
 /// # Errors
 /// Fails if the role does not exist or cannot be removed.
 pub fn remove_role(target: &Path, name: &str) -> Result<()> {
-    let failed = |why: String| Box::new(Diagnostic::input(format!("the role `{name}` cannot be removed: {why}")));
+    let failed = |why: String| {
+        Box::new(Diagnostic::input(format!("the role `{name}` cannot be removed: {why}")))
+    };
     if !super::requirements::is_folder_name(name) {
         return Err(failed("that is no name of a role".into()));
     }
     let path = target.join(name);
-    let done = if path.is_symlink() { std::fs::remove_file(&path) } else { std::fs::remove_dir_all(&path) };
+    let done = if path.is_symlink() {
+        std::fs::remove_file(&path)
+    } else {
+        std::fs::remove_dir_all(&path)
+    };
     done.map_err(|error| failed(error.to_string()))
 }

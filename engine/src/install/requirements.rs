@@ -92,16 +92,26 @@ impl Requirement {
     /// Fails if the version is not a valid range.
     pub fn range(&self) -> Result<Range> {
         let text = self.version.as_deref().unwrap_or("*");
-        Range::parse(text).map_err(|why| Box::new(Diagnostic::input(format!("`{text}` is no range of versions: {why}")).at(&self.place)))
+        Range::parse(text).map_err(|why| {
+            Box::new(
+                Diagnostic::input(format!("`{text}` is no range of versions: {why}"))
+                    .at(&self.place),
+            )
+        })
     }
 
-    /// Returns the requirement's name for messages, or else its path or its URL without the password.
+    /// Returns the requirement's name for messages, or else its path or its URL without the
+    /// password.
     pub fn shown(&self) -> String {
         let named = self.name.clone();
         named.unwrap_or_else(|| match &self.origin {
             Origin::Galaxy(_, name) => name.clone(),
-            Origin::Git(url, _) | Origin::Mercurial(url) | Origin::Url(url) => host::clients::http::without_password(url),
-            Origin::File(path) | Origin::Folder(path) | Origin::Subfolders(path) => path.display().to_string(),
+            Origin::Git(url, _) | Origin::Mercurial(url) | Origin::Url(url) => {
+                host::clients::http::without_password(url)
+            }
+            Origin::File(path) | Origin::Folder(path) | Origin::Subfolders(path) => {
+                path.display().to_string()
+            }
         })
     }
 }
@@ -116,15 +126,26 @@ pub fn usual_files(folder: &Path) -> Vec<PathBuf> {
 pub fn how_to_install(kind: Kind, name: &str, near: &Path) -> Option<String> {
     let near = std::path::absolute(near).unwrap_or_else(|_| near.to_path_buf());
     let here = std::env::current_dir().unwrap_or_default();
-    let lists =
-        |file: &PathBuf| read(file).is_ok_and(|(wanted, _)| wanted.iter().any(|one| one.kind == kind && one.name.as_deref() == Some(name)));
+    let lists = |file: &PathBuf| {
+        read(file).is_ok_and(|(wanted, _)| {
+            wanted.iter().any(|one| one.kind == kind && one.name.as_deref() == Some(name))
+        })
+    };
     for folder in near.ancestors().skip(1).take(MAX_PARENT_DIRS) {
         let Some(file) = usual_files(folder).into_iter().find(lists) else { continue };
         let shown = file.strip_prefix(&here).unwrap_or(&file).display();
-        let command = if folder == here { "engine install".to_owned() } else { format!("engine install -r {shown}") };
-        return Some(format!("`{command}` installs it: `{shown}` lists the {} `{name}`", kind.word()));
+        let command = if folder == here {
+            "engine install".to_owned()
+        } else {
+            format!("engine install -r {shown}")
+        };
+        return Some(format!(
+            "`{command}` installs it: `{shown}` lists the {} `{name}`",
+            kind.word()
+        ));
     }
-    is_collection_name(name).then(|| format!("`engine galaxy {} install {name}` installs it from Galaxy", kind.word()))
+    is_collection_name(name)
+        .then(|| format!("`engine galaxy {} install {name}` installs it from Galaxy", kind.word()))
 }
 
 /// Reads a requirements file. Returns the requirements, and warnings about unknown keys.
@@ -138,16 +159,26 @@ pub fn read(path: &Path) -> Result<(Vec<Requirement>, Vec<Diagnostic>)> {
     Ok((wanted, warnings.into_inner()))
 }
 
-fn parse(path: &Path, bytes: Vec<u8>, depth: usize, warnings: &RefCell<Vec<Diagnostic>>) -> Result<Vec<Requirement>> {
+fn parse(
+    path: &Path,
+    bytes: Vec<u8>,
+    depth: usize,
+    warnings: &RefCell<Vec<Diagnostic>>,
+) -> Result<Vec<Requirement>> {
     let documents = yaml::parse(&Source::decoded(path, bytes)?)?;
-    let Some(node) = documents.nodes.into_iter().next().filter(|node| !node.is_null()) else { return Ok(Vec::new()) };
+    let Some(node) = documents.nodes.into_iter().next().filter(|node| !node.is_null()) else {
+        return Ok(Vec::new());
+    };
     let file = File { path, depth, warnings };
     // A top-level list is the legacy format, which contains only roles.
     if let Some(list) = node.as_list() {
         return file.roles(list);
     }
     let Some(pairs) = node.as_map() else {
-        return refuse(&node, "requirements are a list of roles, or a dictionary with `roles` and `collections`");
+        return refuse(
+            &node,
+            "requirements are a list of roles, or a dictionary with `roles` and `collections`",
+        );
     };
     let mut all = Vec::new();
     for (key, value) in pairs {
@@ -157,11 +188,18 @@ fn parse(path: &Path, bytes: Vec<u8>, depth: usize, warnings: &RefCell<Vec<Diagn
         }
         match key.as_str() {
             Some("roles") => all.extend(file.roles(list)?),
-            Some("collections") => all.extend(list.iter().map(|entry| file.collection(entry)).collect::<Result<Vec<_>>>()?),
+            Some("collections") => all.extend(
+                list.iter().map(|entry| file.collection(entry)).collect::<Result<Vec<_>>>()?,
+            ),
             other => {
                 let name = other.unwrap_or_default();
-                let error = Diagnostic::input(format!("requirements have no key `{name}`")).at(key.place());
-                return Err(Box::new(error.nearest(name, ["roles", "collections"]).hint("`roles` and `collections` are lists")));
+                let error =
+                    Diagnostic::input(format!("requirements have no key `{name}`")).at(key.place());
+                return Err(Box::new(
+                    error
+                        .nearest(name, ["roles", "collections"])
+                        .hint("`roles` and `collections` are lists"),
+                ));
             }
         }
     }
@@ -176,23 +214,38 @@ pub fn of_role(role: &str, file: &str, bytes: &[u8]) -> Result<Vec<Requirement>>
     let path = PathBuf::from(format!("{role}/{file}"));
     let documents = yaml::parse(&Source::decoded(&path, bytes.to_vec())?)?;
     let Some(node) = documents.nodes.into_iter().next() else { return Ok(Vec::new()) };
-    let list = if node.as_list().is_some() { Some(&node) } else { node.get("dependencies").or_else(|| node.get("roles")) };
+    let list = if node.as_list().is_some() {
+        Some(&node)
+    } else {
+        node.get("dependencies").or_else(|| node.get("roles"))
+    };
     let (mut entries, ignored) = (Vec::new(), RefCell::default());
     for entry in list.and_then(Node::as_list).unwrap_or_default() {
         // Ignore warnings about unknown keys, which are role parameters and keywords here.
         let reader = File { path: &path, depth: MAX_INCLUDE_DEPTH, warnings: &ignored };
-        let named = entry.as_str().map(str::to_owned).or_else(|| text(entry, "role").or_else(|| text(entry, "name")));
+        let named = entry
+            .as_str()
+            .map(str::to_owned)
+            .or_else(|| text(entry, "role").or_else(|| text(entry, "name")));
         let is_elsewhere = entry.get("src").is_some();
         // A collection's role is installed with its collection, and a role without a namespace is
         // local to the project.
-        let is_own = |name: &str| name.contains("{{") || (name.matches('.').count() != 1 && !name.contains("://"));
+        let is_own = |name: &str| {
+            name.contains("{{") || (name.matches('.').count() != 1 && !name.contains("://"))
+        };
         if !is_elsewhere && named.as_deref().is_none_or(is_own) {
             continue;
         }
         let needed = reader.role(entry)?;
         if let Origin::File(path) | Origin::Folder(path) = &needed.origin {
             // A role's author must not be able to make the installer read local files.
-            return refuse(entry, format!("the role `{role}` depends on a file of this machine: `{}`", path.display()));
+            return refuse(
+                entry,
+                format!(
+                    "the role `{role}` depends on a file of this machine: `{}`",
+                    path.display()
+                ),
+            );
         }
         entries.push(needed);
     }
@@ -209,7 +262,8 @@ pub fn of_word(kind: Kind, word: &str) -> Result<Requirement> {
     let node = Node::new(Place::nowhere("command line"), Data::Str(word.into()));
     let warnings = RefCell::default();
     let file = File { path: Path::new(""), depth: MAX_INCLUDE_DEPTH, warnings: &warnings };
-    let mut requirement = if kind == Kind::Role { file.role(&node)? } else { file.collection(&node)? };
+    let mut requirement =
+        if kind == Kind::Role { file.role(&node)? } else { file.collection(&node)? };
     requirement.asked_by = "the command line".into();
     Ok(requirement)
 }
@@ -236,7 +290,8 @@ impl File<'_> {
             if self.depth >= MAX_INCLUDE_DEPTH {
                 return refuse(include, "files of requirements include each other");
             }
-            let bytes = std::fs::read(&path).map_err(|error| Box::new(unreadable(&path, &error).at(include.place())))?;
+            let bytes = std::fs::read(&path)
+                .map_err(|error| Box::new(unreadable(&path, &error).at(include.place())))?;
             all.extend(parse(&path, bytes, self.depth + 1, self.warnings)?);
         }
         Ok(all)
@@ -247,18 +302,31 @@ impl File<'_> {
         for (key, _) in entry.as_map().unwrap_or_default() {
             let name = key.as_str().unwrap_or_default();
             if !keys.contains(&name) {
-                let warning = Diagnostic::input(format!("{what} in requirements has no key `{name}`")).at(key.place());
-                let warning = warning.nearest(name, keys.iter().copied()).note(format!("it may have {}", keys.join(", ")));
+                let warning =
+                    Diagnostic::input(format!("{what} in requirements has no key `{name}`"))
+                        .at(key.place());
+                let warning = warning
+                    .nearest(name, keys.iter().copied())
+                    .note(format!("it may have {}", keys.join(", ")));
                 self.warnings.borrow_mut().push(warning);
             }
         }
     }
 
-    /// Returns a requirement with this origin and the entry's source position, without name or version.
+    /// Returns a requirement with this origin and the entry's source position, without name or
+    /// version.
     fn requirement(&self, kind: Kind, entry: &Node, origin: Origin) -> Requirement {
         let place = entry.place().clone();
         let asked_by = format!("{}:{}", self.path.display(), place.line);
-        Requirement { kind, name: None, version: None, origin, signatures: Vec::new(), asked_by, place }
+        Requirement {
+            kind,
+            name: None,
+            version: None,
+            origin,
+            signatures: Vec::new(),
+            asked_by,
+            place,
+        }
     }
 
     /// Parses a role entry: a string `src,version,name`, or a dictionary.
@@ -266,14 +334,25 @@ impl File<'_> {
         let (mut src, mut version, mut name, scm);
         if let Some(word) = entry.as_str() {
             // The short form: source, version, name.
-            let mut parts = word.splitn(3, ',').map(|part| part.trim().to_owned()).map(Some).chain([None, None]);
-            (src, version, name) = (parts.next().flatten(), parts.next().flatten(), parts.next().flatten());
+            let mut parts = word
+                .splitn(3, ',')
+                .map(|part| part.trim().to_owned())
+                .map(Some)
+                .chain([None, None]);
+            (src, version, name) =
+                (parts.next().flatten(), parts.next().flatten(), parts.next().flatten());
             scm = None;
         } else if entry.as_map().is_some() {
             self.warn_unknown_keys(entry, &ROLE_KEYS, "a role");
             name = text(entry, "name").or_else(|| text(entry, "role"));
-            (src, version, scm) = (text(entry, "src").or_else(|| name.clone()), text(entry, "version"), text(entry, "scm"));
-            if entry.get("src").is_none() && src.as_deref().is_some_and(|src| src.contains([',', '/', ':'])) {
+            (src, version, scm) = (
+                text(entry, "src").or_else(|| name.clone()),
+                text(entry, "version"),
+                text(entry, "scm"),
+            );
+            if entry.get("src").is_none()
+                && src.as_deref().is_some_and(|src| src.contains([',', '/', ':']))
+            {
                 // Without `src`, a `name` that looks like a source is not the role's name.
                 name = None;
             }
@@ -281,20 +360,34 @@ impl File<'_> {
             return refuse(entry, "a role is a name, or a dictionary with `src`");
         }
         version = version.filter(|version| !version.is_empty());
-        let Some(given) = src.take().filter(|src| !src.is_empty()) else { return refuse(entry, "a role needs `src` or `name`") };
+        let Some(given) = src.take().filter(|src| !src.is_empty()) else {
+            return refuse(entry, "a role needs `src` or `name`");
+        };
         let origin = role_origin(&given, scm.as_deref()).ok_or_else(|| {
-            let error = Diagnostic::input(format!("`{}` is no way to get a role", scm.unwrap_or_default())).at(entry.place());
+            let error =
+                Diagnostic::input(format!("`{}` is no way to get a role", scm.unwrap_or_default()))
+                    .at(entry.place());
             Box::new(error.hint("`scm` is `git` or `hg`"))
         })?;
         let on_galaxy = matches!(origin, Origin::Galaxy(..));
         if on_galaxy && given.split('.').count() != 2 {
-            let error = Diagnostic::input(format!("`{given}` is no role of Galaxy, whose names are `namespace.name`")).at(entry.place());
+            let error = Diagnostic::input(format!(
+                "`{given}` is no role of Galaxy, whose names are `namespace.name`"
+            ))
+            .at(entry.place());
             return Err(Box::new(error.hint("for another source, give its address: `src: https://…`, with `scm: git` for a repository")));
         }
-        let name = name.filter(|name| !name.is_empty()).unwrap_or_else(|| if on_galaxy { given.clone() } else { name_from_source(&given) });
+        let name = name
+            .filter(|name| !name.is_empty())
+            .unwrap_or_else(|| if on_galaxy { given.clone() } else { name_from_source(&given) });
         if !is_folder_name(&name) {
-            let error = Diagnostic::input(format!("`{name}` cannot be the name of a role, which is that of its folder")).at(entry.place());
-            return Err(Box::new(error.hint("give it a `name` of letters, digits, `_`, `-` and `.`")));
+            let error = Diagnostic::input(format!(
+                "`{name}` cannot be the name of a role, which is that of its folder"
+            ))
+            .at(entry.place());
+            return Err(Box::new(
+                error.hint("give it a `name` of letters, digits, `_`, `-` and `.`"),
+            ));
         }
         Ok(Requirement { name: Some(name), version, ..self.requirement(Kind::Role, entry, origin) })
     }
@@ -303,20 +396,23 @@ impl File<'_> {
     fn collection(&self, entry: &Node) -> Result<Requirement> {
         let (name, mut version, source, kind, signatures);
         if let Some(word) = entry.as_str() {
-            (name, version, source, kind, signatures) = (word.to_owned(), None, None, None, Vec::new());
+            (name, version, source, kind, signatures) =
+                (word.to_owned(), None, None, None, Vec::new());
         } else if entry.as_map().is_some() {
             self.warn_unknown_keys(entry, &COLLECTION_KEYS, "a collection");
             let Some(named) = text(entry, "name").or_else(|| text(entry, "source")) else {
                 return refuse(entry, "a collection needs a `name`");
             };
             name = named;
-            (version, source, kind) = (text(entry, "version"), text(entry, "source"), text(entry, "type"));
+            (version, source, kind) =
+                (text(entry, "version"), text(entry, "source"), text(entry, "type"));
             signatures = entry.get("signatures").map(texts).unwrap_or_default();
         } else {
             return refuse(entry, "a collection is a name, or a dictionary with `name`");
         }
         // For a non-Galaxy type, `name` may be the collection's name and `source` its location.
-        let is_elsewhere = kind.as_deref().is_some_and(|kind| kind != "galaxy") && is_collection_name(&name);
+        let is_elsewhere =
+            kind.as_deref().is_some_and(|kind| kind != "galaxy") && is_collection_name(&name);
         let (mut found, name) = match source.clone().filter(|_| is_elsewhere) {
             Some(address) => (Some(name), address),
             None => (None, name),
@@ -324,17 +420,31 @@ impl File<'_> {
         let kind = kind.as_deref().unwrap_or_else(|| guess_type(&name));
         let mut git = |address: &str| {
             let address = address.strip_prefix("git+").unwrap_or(address);
-            let (address, asked) = address.split_once(',').map_or((address, None), |(address, asked)| (address, Some(asked.to_owned())));
-            let (url, folder) = address.split_once('#').map_or((address, None), |(url, folder)| (url, Some(folder)));
+            let (address, asked) = address
+                .split_once(',')
+                .map_or((address, None), |(address, asked)| (address, Some(asked.to_owned())));
+            let (url, folder) = address
+                .split_once('#')
+                .map_or((address, None), |(url, folder)| (url, Some(folder)));
             version = asked.or(version.take()).filter(|version| version != "*");
-            Origin::Git(url.to_owned(), folder.map(|folder| folder.trim_matches('/').to_owned()).filter(|folder| !folder.is_empty()))
+            Origin::Git(
+                url.to_owned(),
+                folder
+                    .map(|folder| folder.trim_matches('/').to_owned())
+                    .filter(|folder| !folder.is_empty()),
+            )
         };
         let origin = match kind {
             "galaxy" => {
-                let (bare, range) = name.split_once(':').map_or((name.as_str(), None), |(bare, range)| (bare, Some(range.to_owned())));
+                let (bare, range) = name
+                    .split_once(':')
+                    .map_or((name.as_str(), None), |(bare, range)| (bare, Some(range.to_owned())));
                 if !is_collection_name(bare) {
-                    let error = Diagnostic::input(format!("`{bare}` is no name of a collection")).at(entry.place());
-                    return Err(Box::new(error.hint("names are `namespace.name`, of letters, digits and `_`")));
+                    let error = Diagnostic::input(format!("`{bare}` is no name of a collection"))
+                        .at(entry.place());
+                    return Err(Box::new(
+                        error.hint("names are `namespace.name`, of letters, digits and `_`"),
+                    ));
                 }
                 found = Some(bare.to_owned());
                 version = range.or(version);
@@ -346,11 +456,19 @@ impl File<'_> {
             "dir" => Origin::Folder(home(&name)),
             "subdirs" => Origin::Subfolders(home(&name)),
             other => {
-                let error = Diagnostic::input(format!("`{other}` is no type of a collection")).at(entry.place());
-                return Err(Box::new(error.nearest(other, ["galaxy", "git", "url", "file", "dir", "subdirs"])));
+                let error = Diagnostic::input(format!("`{other}` is no type of a collection"))
+                    .at(entry.place());
+                return Err(Box::new(
+                    error.nearest(other, ["galaxy", "git", "url", "file", "dir", "subdirs"]),
+                ));
             }
         };
-        let requirement = Requirement { name: found, version, signatures, ..self.requirement(Kind::Collection, entry, origin) };
+        let requirement = Requirement {
+            name: found,
+            version,
+            signatures,
+            ..self.requirement(Kind::Collection, entry, origin)
+        };
         if matches!(requirement.origin, Origin::Galaxy(..)) {
             requirement.range()?;
         }
@@ -365,17 +483,25 @@ fn role_origin(src: &str, scm: Option<&str>) -> Option<Origin> {
         Some((scm @ ("git" | "hg"), rest)) => (Some(scm), rest),
         _ => (scm.filter(|scm| !scm.is_empty()), src),
     };
-    let is_archive = [".tar.gz", ".tgz", ".tar.bz2", ".tar.xz", ".tar"].iter().any(|end| src.ends_with(end));
+    let is_archive =
+        [".tar.gz", ".tgz", ".tar.bz2", ".tar.xz", ".tar"].iter().any(|end| src.ends_with(end));
     Some(match scm {
         Some("git") => Origin::Git(src.to_owned(), None),
         Some("hg") => Origin::Mercurial(src.to_owned()),
         Some(_) => return None,
-        None if src.starts_with("git@") || src.starts_with("ssh://") || (src.contains("://") && src.ends_with(".git")) => {
+        None if src.starts_with("git@")
+            || src.starts_with("ssh://")
+            || (src.contains("://") && src.ends_with(".git")) =>
+        {
             Origin::Git(src.to_owned(), None)
         }
         // A GitHub URL that is not an archive is a repository.
-        None if src.starts_with("https://github.com/") && !is_archive => Origin::Git(src.to_owned(), None),
-        None if src.starts_with("file://") => Origin::File(src.trim_start_matches("file://").into()),
+        None if src.starts_with("https://github.com/") && !is_archive => {
+            Origin::Git(src.to_owned(), None)
+        }
+        None if src.starts_with("file://") => {
+            Origin::File(src.trim_start_matches("file://").into())
+        }
         None if src.contains("://") => Origin::Url(src.to_owned()),
         None if is_archive || home(src).is_file() => Origin::File(home(src)),
         None if src.contains('/') && home(src).is_dir() => Origin::Folder(home(src)),
@@ -388,7 +514,12 @@ fn guess_type(name: &str) -> &'static str {
     let path = home(name);
     match name {
         _ if name.starts_with("git+") || name.starts_with("git@") => "git",
-        _ if name.starts_with("http://") || name.starts_with("https://") || name.starts_with("file://") => "url",
+        _ if name.starts_with("http://")
+            || name.starts_with("https://")
+            || name.starts_with("file://") =>
+        {
+            "url"
+        }
         _ if path.is_file() || name.ends_with(".tar.gz") => "file",
         _ if name.contains('/') || (path.is_dir() && !is_collection_name(name)) => "dir",
         _ => "galaxy",
@@ -414,7 +545,9 @@ pub fn is_collection_name(name: &str) -> bool {
 /// Returns true if `name` is safe as a role's directory name: it cannot escape the parent directory
 /// or be parsed as an option.
 pub fn is_folder_name(name: &str) -> bool {
-    !name.starts_with(['.', '-']) && !name.is_empty() && name.chars().all(|letter| letter.is_alphanumeric() || "._- ".contains(letter))
+    !name.starts_with(['.', '-'])
+        && !name.is_empty()
+        && name.chars().all(|letter| letter.is_alphanumeric() || "._- ".contains(letter))
 }
 
 /// Expands a leading `~/` to `$HOME`.
@@ -437,19 +570,27 @@ fn text(entry: &Node, key: &str) -> Option<String> {
     }
 }
 
-/// Returns a number as it is spelt in the source at the node's position, so that `1.10` keeps its zero.
+/// Returns a number as it is spelt in the source at the node's position, so that `1.10` keeps its
+/// zero.
 fn number_as_written(node: &Node) -> Option<String> {
     let place = node.place();
     let line = place.source.line(place.line)?;
-    let rest: String =
-        line.chars().skip(place.column.checked_sub(1)? as usize).take_while(|letter| letter.is_ascii_digit() || *letter == '.').collect();
+    let rest: String = line
+        .chars()
+        .skip(place.column.checked_sub(1)? as usize)
+        .take_while(|letter| letter.is_ascii_digit() || *letter == '.')
+        .collect();
     rest.parse::<f64>().ok().map(|_| rest)
 }
 
 /// Returns the strings of a value that is one string or a list.
 fn texts(node: &Node) -> Vec<String> {
     let one = node.as_str().map(str::to_owned);
-    one.into_iter().chain(node.as_list().unwrap_or_default().iter().filter_map(Node::as_str).map(str::to_owned)).collect()
+    one.into_iter()
+        .chain(
+            node.as_list().unwrap_or_default().iter().filter_map(Node::as_str).map(str::to_owned),
+        )
+        .collect()
 }
 
 /// Returns an input error with the message `what` at the node's position.

@@ -72,28 +72,46 @@ pub type Setting<'a> = &'a dyn Fn(&str, &str, &str) -> Option<String>;
 /// # Errors
 /// Fails if a listed server has no URL.
 pub fn configured(setting: Setting<'_>, options: &Options) -> Result<Vec<Server>> {
-    let is_true = |text: String| matches!(text.to_lowercase().as_str(), "1" | "yes" | "true" | "on" | "y" | "t");
-    let ignores = options.ignore_certs || setting("ANSIBLE_GALAXY_IGNORE", "galaxy", "ignore_certs").is_some_and(is_true);
+    let is_true = |text: String| {
+        matches!(text.to_lowercase().as_str(), "1" | "yes" | "true" | "on" | "y" | "t")
+    };
+    let ignores = options.ignore_certs
+        || setting("ANSIBLE_GALAXY_IGNORE", "galaxy", "ignore_certs").is_some_and(is_true);
     let seconds = |text: String| text.trim().parse::<u64>().ok();
-    let timeout = options.timeout.or_else(|| setting("ANSIBLE_GALAXY_SERVER_TIMEOUT", "galaxy", "server_timeout").and_then(seconds));
+    let timeout = options.timeout.or_else(|| {
+        setting("ANSIBLE_GALAXY_SERVER_TIMEOUT", "galaxy", "server_timeout").and_then(seconds)
+    });
     let timeout = timeout.unwrap_or(60);
     let list = setting("ANSIBLE_GALAXY_SERVER_LIST", "galaxy", "server_list").unwrap_or_default();
     let mut servers = Vec::new();
     for name in list.split(',').map(str::trim).filter(|name| !name.is_empty()) {
         let section = format!("galaxy_server.{name}");
         let of = |key: &str| {
-            let variable = format!("ANSIBLE_GALAXY_SERVER_{}_{}", name.to_uppercase(), key.to_uppercase());
-            setting(&variable, &section, key).map(|text| text.trim_matches(['"', '\'']).to_owned()).filter(|text| !text.is_empty())
+            let variable =
+                format!("ANSIBLE_GALAXY_SERVER_{}_{}", name.to_uppercase(), key.to_uppercase());
+            setting(&variable, &section, key)
+                .map(|text| text.trim_matches(['"', '\'']).to_owned())
+                .filter(|text| !text.is_empty())
         };
         let Some(url) = of("url") else {
             let error = Diagnostic::input(format!("the galaxy server `{name}` has no address"));
             return Err(Box::new(
-                error.note("`server_list` names it").hint(format!("write `url = https://…` below `[{section}]` in `ansible.cfg`")),
+                error
+                    .note("`server_list` names it")
+                    .hint(format!("write `url = https://…` below `[{section}]` in `ansible.cfg`")),
             ));
         };
-        let token = options.token.clone().filter(|_| options.server.as_deref() == Some(name)).or_else(|| of("token"));
+        let token = options
+            .token
+            .clone()
+            .filter(|_| options.server.as_deref() == Some(name))
+            .or_else(|| of("token"));
         let login = match (token, of("auth_url"), of("username")) {
-            (Some(token), Some(at), _) => Login::Exchanged(at, of("client_id").unwrap_or_else(|| "cloud-services".into()), token),
+            (Some(token), Some(at), _) => Login::Exchanged(
+                at,
+                of("client_id").unwrap_or_else(|| "cloud-services".into()),
+                token,
+            ),
             (Some(token), None, _) => Login::Token(token),
             (None, _, Some(user)) => Login::Password(user, of("password").unwrap_or_default()),
             (None, _, None) => Login::None,
@@ -102,45 +120,66 @@ pub fn configured(setting: Setting<'_>, options: &Options) -> Result<Vec<Server>
         let timeout = Duration::from_secs(of("timeout").and_then(seconds).unwrap_or(timeout));
         servers.push(Server::new(name, &url, login, validate_certs, timeout));
     }
-    let token = || options.token.clone().or_else(|| stored_token(setting)).map_or(Login::None, Login::Token);
+    let token = || {
+        options.token.clone().or_else(|| stored_token(setting)).map_or(Login::None, Login::Token)
+    };
     let alone = |url: &str| Server::new(url, url, token(), !ignores, Duration::from_secs(timeout));
     match &options.server {
         Some(wanted) => match servers.iter().position(|server| server.is(wanted)) {
             Some(at) => Ok(vec![servers.swap_remove(at)]),
             None if wanted.contains("://") => Ok(vec![alone(wanted)]),
             None => {
-                let error = Diagnostic::new(Kind::Usage, format!("there is no galaxy server `{wanted}`"));
-                let error = error.nearest(wanted, servers.iter().map(|server| server.name.as_str()));
-                Err(Box::new(error.hint("name one of `server_list` in `ansible.cfg`, or give an address: `https://…`")))
+                let error =
+                    Diagnostic::new(Kind::Usage, format!("there is no galaxy server `{wanted}`"));
+                let error =
+                    error.nearest(wanted, servers.iter().map(|server| server.name.as_str()));
+                Err(Box::new(error.hint(
+                    "name one of `server_list` in `ansible.cfg`, or give an address: `https://…`",
+                )))
             }
         },
         None if servers.is_empty() => {
-            let url = setting("ANSIBLE_GALAXY_SERVER", "galaxy", "server").unwrap_or_else(|| PUBLIC.to_owned());
+            let url = setting("ANSIBLE_GALAXY_SERVER", "galaxy", "server")
+                .unwrap_or_else(|| PUBLIC.to_owned());
             Ok(vec![alone(&url)])
         }
         None => Ok(servers),
     }
 }
 
-/// Reads the API token from the token file of `ansible-galaxy`, by default `~/.ansible/galaxy_token`.
+/// Reads the API token from the token file of `ansible-galaxy`, by default
+/// `~/.ansible/galaxy_token`.
 fn stored_token(setting: Setting<'_>) -> Option<String> {
-    let path = setting("ANSIBLE_GALAXY_TOKEN_PATH", "galaxy", "token_path").unwrap_or_else(|| "~/.ansible/galaxy_token".into());
+    let path = setting("ANSIBLE_GALAXY_TOKEN_PATH", "galaxy", "token_path")
+        .unwrap_or_else(|| "~/.ansible/galaxy_token".into());
     let home = std::env::var("HOME").unwrap_or_default();
     let text = std::fs::read_to_string(path.replacen('~', &home, 1)).ok()?;
-    let kept: std::collections::BTreeMap<String, serde_yaml::Value> = serde_yaml::from_str(&text).ok()?;
-    kept.get("token").and_then(serde_yaml::Value::as_str).filter(|token| !token.is_empty()).map(str::to_owned)
+    let kept: std::collections::BTreeMap<String, serde_yaml::Value> =
+        serde_yaml::from_str(&text).ok()?;
+    kept.get("token")
+        .and_then(serde_yaml::Value::as_str)
+        .filter(|token| !token.is_empty())
+        .map(str::to_owned)
 }
 
 impl Server {
     fn new(name: &str, url: &str, login: Login, validate_certs: bool, timeout: Duration) -> Server {
         let url = url.trim().trim_end_matches('/').to_owned();
-        Server { name: name.trim_end_matches('/').to_owned(), url, login, validate_certs, timeout, exchanged: OnceLock::new() }
+        Server {
+            name: name.trim_end_matches('/').to_owned(),
+            url,
+            login,
+            validate_certs,
+            timeout,
+            exchanged: OnceLock::new(),
+        }
     }
 
     /// Returns a server without credentials, for a URL that appears only in a requirement. Copies
     /// the timeout and certificate verification from `like`.
     pub fn named(url: &str, like: Option<&Server>) -> Server {
-        let (validate_certs, timeout) = like.map_or((true, Duration::from_secs(60)), |like| (like.validate_certs, like.timeout));
+        let (validate_certs, timeout) = like
+            .map_or((true, Duration::from_secs(60)), |like| (like.validate_certs, like.timeout));
         Server::new(url, url, Login::None, validate_certs, timeout)
     }
 
@@ -169,7 +208,9 @@ impl Server {
         match answer.status {
             Some(200..300) => match serde_json::from_slice(&answer.body) {
                 Ok(json) => Ok(JsonResponse::Json(json)),
-                Err(error) => Ok(JsonResponse::NotJson(Box::new(self.trouble(url, &format!("the answer is no JSON: {error}"))))),
+                Err(error) => Ok(JsonResponse::NotJson(Box::new(
+                    self.trouble(url, &format!("the answer is no JSON: {error}")),
+                ))),
             },
             Some(404) => Ok(JsonResponse::NotFound),
             _ => Err(Box::new(self.refusal(url, &answer))),
@@ -182,7 +223,11 @@ impl Server {
     /// # Errors
     /// Fails if the refresh token cannot be exchanged for an access token.
     pub fn request(&self, url: &str) -> Result<Request> {
-        let mut request = Request { timeout: self.timeout, validate_certs: self.validate_certs, ..Request::get(url) };
+        let mut request = Request {
+            timeout: self.timeout,
+            validate_certs: self.validate_certs,
+            ..Request::get(url)
+        };
         request.agent = format!("engine/{}", env!("CARGO_PKG_VERSION"));
         if same_place(&self.url, url) {
             let header = match &self.login {
@@ -192,26 +237,43 @@ impl Server {
                     request.login = Some((user.clone(), password.clone()));
                     None
                 }
-                Login::Exchanged(at, client, token) => {
-                    Some(format!("Bearer {}", self.exchanged.get_or_init(|| self.exchange(at, client, token)).clone()?))
-                }
+                Login::Exchanged(at, client, token) => Some(format!(
+                    "Bearer {}",
+                    self.exchanged.get_or_init(|| self.exchange(at, client, token)).clone()?
+                )),
             };
             request.headers.extend(header.map(|value| ("Authorization".to_owned(), value)));
         }
         Ok(request)
     }
 
-    /// Exchanges the refresh token `token` for a short-lived access token at the OAuth endpoint `at`.
+    /// Exchanges the refresh token `token` for a short-lived access token at the OAuth endpoint
+    /// `at`.
     fn exchange(&self, at: &str, client: &str, token: &str) -> Result<String> {
-        let form = [("grant_type", "refresh_token"), ("client_id", client), ("refresh_token", token)];
+        let form =
+            [("grant_type", "refresh_token"), ("client_id", client), ("refresh_token", token)];
         let body = form.map(|(name, value)| format!("{name}={}", escaped(value))).join("&");
-        let headers = vec![("Content-Type".to_owned(), "application/x-www-form-urlencoded".to_owned())];
-        let request = Request { timeout: self.timeout, validate_certs: self.validate_certs, limit: MAX_RESPONSE_BYTES, ..Request::get(at) };
-        let answer = self.ask(Request { method: "POST".into(), body: Some(body.into_bytes()), headers, ..request })?;
+        let headers =
+            vec![("Content-Type".to_owned(), "application/x-www-form-urlencoded".to_owned())];
+        let request = Request {
+            timeout: self.timeout,
+            validate_certs: self.validate_certs,
+            limit: MAX_RESPONSE_BYTES,
+            ..Request::get(at)
+        };
+        let answer = self.ask(Request {
+            method: "POST".into(),
+            body: Some(body.into_bytes()),
+            headers,
+            ..request
+        })?;
         let json: Json = serde_json::from_slice(&answer.body).unwrap_or_default();
         match json["access_token"].as_str().filter(|_| answer.status == Some(200)) {
             Some(token) => Ok(token.to_owned()),
-            None => Err(Box::new(self.refusal(at, &answer).hint("the `token` may be too old: get a new one where you got it"))),
+            None => Err(Box::new(
+                self.refusal(at, &answer)
+                    .hint("the `token` may be too old: get a new one where you got it"),
+            )),
         }
     }
 
@@ -224,7 +286,8 @@ impl Server {
         self.send_with_retries(&request).map_err(|why| Box::new(self.trouble(&request.url, &why)))
     }
 
-    /// Like [`Server::ask`], but an error is only the reason, so that the caller can word the message.
+    /// Like [`Server::ask`], but an error is only the reason, so that the caller can word the
+    /// message.
     pub(super) fn send_with_retries(&self, request: &Request) -> Result<Response, String> {
         for tries in 0.. {
             let is_last = tries + 1 >= MAX_ATTEMPTS || request.method != "GET";
@@ -233,21 +296,32 @@ impl Server {
                     Some(pause) => std::thread::sleep(pause),
                     None => return Ok(answer),
                 },
-                Err(Trouble::Request(why) | Trouble::Broken { why, .. }) if is_last => return Err(why),
+                Err(Trouble::Request(why) | Trouble::Broken { why, .. }) if is_last => {
+                    return Err(why);
+                }
                 Err(_) => std::thread::sleep(Duration::from_millis(200) * 2_u32.pow(tries)),
             }
         }
         Err("it has too much to do".into())
     }
 
-    /// Returns the error for an HTTP error response, with the server's own explanation and, for 401 and 403, a hint about tokens.
+    /// Returns the error for an HTTP error response, with the server's own explanation and, for 401
+    /// and 403, a hint about tokens.
     pub(super) fn refusal(&self, url: &str, answer: &Response) -> Diagnostic {
-        let error = self.trouble(url, &format!("it answered {} {}", answer.status.unwrap_or_default(), answer.reason));
+        let error = self.trouble(
+            url,
+            &format!("it answered {} {}", answer.status.unwrap_or_default(), answer.reason),
+        );
         // Galaxy returns the details in an `errors` list.
         let json: Json = serde_json::from_slice(&answer.body).unwrap_or_default();
-        let said = json["errors"].as_array().and_then(|errors| errors.first()).and_then(|e| e["detail"].as_str().or(e["title"].as_str()));
+        let said = json["errors"]
+            .as_array()
+            .and_then(|errors| errors.first())
+            .and_then(|e| e["detail"].as_str().or(e["title"].as_str()));
         let error = match said.or(json["detail"].as_str()) {
-            Some(said) => error.note(format!("it says: {}", said.chars().take(300).collect::<String>())),
+            Some(said) => {
+                error.note(format!("it says: {}", said.chars().take(300).collect::<String>()))
+            }
             None => error,
         };
         match (answer.status, &self.login) {
@@ -259,9 +333,13 @@ impl Server {
         }
     }
 
-    /// Returns the error that this server cannot be used because of `why`, with passwords removed from its URLs.
+    /// Returns the error that this server cannot be used because of `why`, with passwords removed
+    /// from its URLs.
     fn trouble(&self, url: &str, why: &str) -> Diagnostic {
-        let error = Diagnostic::new(Kind::System, format!("the galaxy server {} cannot be used: {why}", without_password(&self.name)));
+        let error = Diagnostic::new(
+            Kind::System,
+            format!("the galaxy server {} cannot be used: {why}", without_password(&self.name)),
+        );
         error.note(format!("asked for {}", without_password(url)))
     }
 }
@@ -276,7 +354,12 @@ pub(super) enum JsonResponse {
 /// Percent-encodes a value for a form or a query string.
 pub fn escaped(value: &str) -> String {
     let plain = |byte: &u8| byte.is_ascii_alphanumeric() || b"-._~".contains(byte);
-    value.bytes().map(|byte| if plain(&byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") }).collect()
+    value
+        .bytes()
+        .map(
+            |byte| if plain(&byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") },
+        )
+        .collect()
 }
 
 /// Reads a signature from a local path, a `file://` URL or a web URL. Web requests use the settings
@@ -285,10 +368,16 @@ pub fn escaped(value: &str) -> String {
 /// # Errors
 /// Fails if the signature does not exist or the server cannot be reached.
 pub fn read_anywhere(address: &str, like: &Server) -> Result<Vec<u8>> {
-    if let Some(path) = address.strip_prefix("file://").or((!address.contains("://")).then_some(address)) {
+    if let Some(path) =
+        address.strip_prefix("file://").or((!address.contains("://")).then_some(address))
+    {
         let path = Path::new(path);
         return std::fs::read(path).map_err(|error| language::files::unreadable(path, &error));
     }
     let answer = like.ask(Request { limit: MAX_RESPONSE_BYTES, ..like.request(address)? })?;
-    if answer.status == Some(200) { Ok(answer.body.into_vec()) } else { Err(Box::new(like.refusal(address, &answer))) }
+    if answer.status == Some(200) {
+        Ok(answer.body.into_vec())
+    } else {
+        Err(Box::new(like.refusal(address, &answer)))
+    }
 }

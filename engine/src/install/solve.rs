@@ -61,9 +61,23 @@ pub struct Solver<'a> {
 
 impl<'a> Solver<'a> {
     /// Creates a version solver with empty caches.
-    pub fn new(servers: &'a (dyn Fn(&str) -> Result<Vec<Arc<Api>>> + Sync), preferred: &'a [Locked], previews: bool) -> Solver<'a> {
+    pub fn new(
+        servers: &'a (dyn Fn(&str) -> Result<Vec<Arc<Api>>> + Sync),
+        preferred: &'a [Locked],
+        previews: bool,
+    ) -> Solver<'a> {
         let (lists, releases, conflict, steps) = Default::default();
-        Solver { servers, preferred, previews, alone: false, any_ansible: false, lists, releases, conflict, steps }
+        Solver {
+            servers,
+            preferred,
+            previews,
+            alone: false,
+            any_ansible: false,
+            lists,
+            releases,
+            conflict,
+            steps,
+        }
     }
 
     /// Chooses a version of each required collection and all their dependencies. The versions in
@@ -71,22 +85,35 @@ impl<'a> Solver<'a> {
     ///
     /// # Errors
     /// Fails if constraints conflict, naming their origins, or if no server has a collection.
-    pub fn solve(&self, wants: Vec<Want>, fixed: BTreeMap<String, Choice>) -> Result<BTreeMap<String, Choice>> {
+    pub fn solve(
+        &self,
+        wants: Vec<Want>,
+        fixed: BTreeMap<String, Choice>,
+    ) -> Result<BTreeMap<String, Choice>> {
         self.prefetch(&wants, &fixed);
         let (mut wants, mut chosen) = (wants, fixed);
         for want in &wants {
-            if let Some(fixed) = chosen.get(&want.name).filter(|fixed| !want.range.allows(&fixed.version, true)) {
-                return Err(self.conflict_error(&want.name, &wants, std::slice::from_ref(&fixed.version)));
+            if let Some(fixed) =
+                chosen.get(&want.name).filter(|fixed| !want.range.allows(&fixed.version, true))
+            {
+                return Err(self.conflict_error(
+                    &want.name,
+                    &wants,
+                    std::slice::from_ref(&fixed.version),
+                ));
             }
         }
         if self.step(&mut wants, &mut chosen)? {
             return Ok(chosen);
         }
         let conflict = locked(&self.conflict).take();
-        Err(conflict.unwrap_or_else(|| Box::new(Diagnostic::input("no versions of the collections fit together"))))
+        Err(conflict.unwrap_or_else(|| {
+            Box::new(Diagnostic::input("no versions of the collections fit together"))
+        }))
     }
 
-    /// Prefetches, in parallel, the metadata of the best versions and of their dependencies, so that the search itself rarely waits.
+    /// Prefetches, in parallel, the metadata of the best versions and of their dependencies, so
+    /// that the search itself rarely waits.
     fn prefetch(&self, wants: &[Want], fixed: &BTreeMap<String, Choice>) {
         let mut seen: BTreeSet<String> = fixed.keys().cloned().collect();
         let mut wave: Vec<Want> = wants.to_vec();
@@ -94,60 +121,83 @@ impl<'a> Solver<'a> {
             wave.retain(|want| seen.insert(want.name.clone()));
             let found = in_parallel(&wave, |want| {
                 let ranges = [want.range.clone()];
-                let best = |listed: bool| self.candidates(&want.name, &ranges, listed).ok()?.into_iter().next();
+                let best = |listed: bool| {
+                    self.candidates(&want.name, &ranges, listed).ok()?.into_iter().next()
+                };
                 let version = best(false).or_else(|| best(true))?;
                 self.choice(&want.name, &version).ok()?.map(|choice| choice.dependencies)
             });
             let needs = found.into_iter().flatten().flatten().filter(|_| !self.alone);
-            wave = needs.filter_map(|(name, range)| Some(Want { range: Range::parse(&range).ok()?, name, by: String::new() })).collect();
+            wave = needs
+                .filter_map(|(name, range)| {
+                    Some(Want { range: Range::parse(&range).ok()?, name, by: String::new() })
+                })
+                .collect();
         }
     }
 
     /// Chooses versions for the remaining collections, with backtracking. Returns false if no
     /// combination works.
     fn step(&self, wants: &mut Vec<Want>, chosen: &mut BTreeMap<String, Choice>) -> Result<bool> {
-        let Some(name) = wants.iter().map(|want| &want.name).find(|name| !chosen.contains_key(*name)).cloned() else { return Ok(true) };
-        let ranges: Vec<Range> = wants.iter().filter(|want| want.name == name).map(|want| want.range.clone()).collect();
+        let Some(name) =
+            wants.iter().map(|want| &want.name).find(|name| !chosen.contains_key(*name)).cloned()
+        else {
+            return Ok(true);
+        };
+        let ranges: Vec<Range> =
+            wants.iter().filter(|want| want.name == name).map(|want| want.range.clone()).collect();
         let mut tried = BTreeSet::new();
         // First try candidates that need no version list from the server; they usually suffice.
         for listed in [false, true] {
             for version in self.candidates(&name, &ranges, listed)? {
-                if tried.insert(version.clone()) && self.try_version(&name, &version, wants, chosen)? {
+                if tried.insert(version.clone())
+                    && self.try_version(&name, &version, wants, chosen)?
+                {
                     return Ok(true);
                 }
             }
         }
         if tried.is_empty() {
-            let known = self.list(&name)?.map(|(_, versions)| versions.to_vec()).unwrap_or_default();
+            let known =
+                self.list(&name)?.map(|(_, versions)| versions.to_vec()).unwrap_or_default();
             let why = self.conflict_error(&name, wants, &known);
             locked(&self.conflict).get_or_insert(why);
         }
         Ok(false)
     }
 
-    /// Tries one version of a collection and continues the search. Returns false, with `wants` and `chosen` restored, if that leads to no
-    /// solution or the step limit is reached.
-    fn try_version(&self, name: &str, version: &Version, wants: &mut Vec<Want>, chosen: &mut BTreeMap<String, Choice>) -> Result<bool> {
+    /// Tries one version of a collection and continues the search. Returns false, with `wants` and
+    /// `chosen` restored, if that leads to no solution or the step limit is reached.
+    fn try_version(
+        &self,
+        name: &str,
+        version: &Version,
+        wants: &mut Vec<Want>,
+        chosen: &mut BTreeMap<String, Choice>,
+    ) -> Result<bool> {
         *locked(&self.steps) += 1;
         if *locked(&self.steps) > MAX_STEPS {
             return Ok(false);
         }
         let Some(choice) = self.choice(name, version)? else { return Ok(false) };
         let by = format!("{name} {version}");
-        let required = choice.release.as_ref().and_then(|(release, _)| release.requires_ansible.as_deref());
+        let required =
+            choice.release.as_ref().and_then(|(release, _)| release.requires_ansible.as_deref());
         if let Some(why) = version::unsuited(required).filter(|_| !self.any_ansible) {
             locked(&self.conflict).get_or_insert_with(|| Box::new(unsuited(&by, &why)));
             return Ok(false);
         }
         let length = wants.len();
         for (needed, range) in choice.dependencies.iter().filter(|_| !self.alone) {
-            let range =
-                Range::parse(range).map_err(|why| Box::new(Diagnostic::input(format!("{by} needs `{needed}` in no version: {why}"))))?;
+            let range = Range::parse(range).map_err(|why| {
+                Box::new(Diagnostic::input(format!("{by} needs `{needed}` in no version: {why}")))
+            })?;
             wants.push(Want { name: needed.clone(), range, by: by.clone() });
         }
         let broken = wants[length..].iter().find_map(|need| {
             let other = chosen.get(&need.name)?;
-            (!need.range.allows(&other.version, true)).then(|| (need.name.clone(), other.version.clone()))
+            (!need.range.allows(&other.version, true))
+                .then(|| (need.name.clone(), other.version.clone()))
         });
         if let Some((other, has)) = broken {
             let why = self.conflict_error(&other, wants, &[has]);
@@ -166,12 +216,19 @@ impl<'a> Solver<'a> {
     /// Returns the error for a collection with no suitable version, listing each constraint, its
     /// origin and the `known` versions.
     fn conflict_error(&self, name: &str, wants: &[Want], known: &[Version]) -> Box<Diagnostic> {
-        let by: Vec<String> =
-            wants.iter().filter(|want| want.name == name).map(|want| format!("{} wants {}", want.by, want.range)).collect();
+        let by: Vec<String> = wants
+            .iter()
+            .filter(|want| want.name == name)
+            .map(|want| format!("{} wants {}", want.by, want.range))
+            .collect();
         let error = match (known, by.len()) {
             ([], _) => Diagnostic::input(format!("no galaxy server has the collection `{name}`")),
-            (_, 1) => Diagnostic::input(format!("there is no such version of the collection `{name}`")),
-            _ => Diagnostic::input(format!("no version of the collection `{name}` suits everybody who wants it")),
+            (_, 1) => {
+                Diagnostic::input(format!("there is no such version of the collection `{name}`"))
+            }
+            _ => Diagnostic::input(format!(
+                "no version of the collection `{name}` suits everybody who wants it"
+            )),
         };
         let error = by.into_iter().fold(error, Diagnostic::note);
         let shown = shown_list(known.iter().map(ToString::to_string));
@@ -186,7 +243,8 @@ impl<'a> Solver<'a> {
     /// is true, and otherwise only a pinned or preferred version.
     fn candidates(&self, name: &str, ranges: &[Range], listed: bool) -> Result<Vec<Version>> {
         // Pinning a pre-release allows pre-releases for the other ranges too.
-        let names_preview = |range: &Range| range.exact().is_some_and(|exact| !exact.pre.is_empty());
+        let names_preview =
+            |range: &Range| range.exact().is_some_and(|exact| !exact.pre.is_empty());
         let previews = self.previews || ranges.iter().any(names_preview);
         let fits = |version: &Version| ranges.iter().all(|range| range.allows(version, previews));
         if let Some(exact) = ranges.iter().find_map(Range::exact) {
@@ -194,8 +252,12 @@ impl<'a> Solver<'a> {
             return Ok(if is_there { vec![exact.clone()] } else { Vec::new() });
         }
         if !listed {
-            let kept = self.preferred(name).and_then(|kept| version::parse(kept.version.as_deref()?));
-            return Ok(kept.filter(|kept| ranges.iter().all(|range| range.allows(kept, true))).into_iter().collect());
+            let kept =
+                self.preferred(name).and_then(|kept| version::parse(kept.version.as_deref()?));
+            return Ok(kept
+                .filter(|kept| ranges.iter().all(|range| range.allows(kept, true)))
+                .into_iter()
+                .collect());
         }
         let list = self.list(name)?.map(|(_, versions)| versions.to_vec()).unwrap_or_default();
         Ok(list.into_iter().filter(fits).collect())
@@ -209,9 +271,15 @@ impl<'a> Solver<'a> {
     /// Returns one version of a collection with its dependencies, from its preferred entry or else
     /// from a server. Returns `None` if that version does not exist.
     fn choice(&self, name: &str, version: &Version) -> Result<Option<Choice>> {
-        let kept = self.preferred(name).filter(|kept| kept.version.as_deref().and_then(version::parse).as_ref() == Some(version));
+        let kept = self.preferred(name).filter(|kept| {
+            kept.version.as_deref().and_then(version::parse).as_ref() == Some(version)
+        });
         if let Some(kept) = kept {
-            return Ok(Some(Choice { version: version.clone(), dependencies: kept.dependencies.clone(), release: None }));
+            return Ok(Some(Choice {
+                version: version.clone(),
+                dependencies: kept.dependencies.clone(),
+                release: None,
+            }));
         }
         let found = self.release(name, version)?;
         Ok(found.map(|(release, api)| Choice {
@@ -230,7 +298,9 @@ impl<'a> Solver<'a> {
         }
         let ask = || {
             for api in (self.servers)(name)? {
-                if let Some(mut versions) = api.versions(name)?.filter(|versions| !versions.is_empty()) {
+                if let Some(mut versions) =
+                    api.versions(name)?.filter(|versions| !versions.is_empty())
+                {
                     versions.sort_by(|one, other| other.cmp(one));
                     versions.dedup();
                     return Ok(Some((api, Arc::new(versions))));
@@ -277,7 +347,9 @@ impl<'a> Solver<'a> {
 /// Returns the error for a collection that requires a different ansible-core version.
 pub(super) fn unsuited(name: &str, why: &str) -> Diagnostic {
     let error = Diagnostic::input(format!("the collection `{name}` is not installed: {why}"));
-    error.hint("`collections_on_ansible_version_mismatch = ignore` in `ansible.cfg` takes it nevertheless")
+    error.hint(
+        "`collections_on_ansible_version_mismatch = ignore` in `ansible.cfg` takes it nevertheless",
+    )
 }
 
 /// Locks a mutex, even if it is poisoned.

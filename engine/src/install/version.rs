@@ -39,10 +39,20 @@ impl Range {
     /// Fails if a comparison contains an invalid version.
     pub fn parse(text: &str) -> Result<Range, String> {
         let mut parts = Vec::new();
-        for part in text.split(',').map(str::trim).filter(|part| !part.is_empty() && *part != "*" && *part != "latest") {
-            let sign = OPERATORS.iter().find_map(|(sign, comparison)| Some((*comparison, part.strip_prefix(sign)?)));
+        for part in text
+            .split(',')
+            .map(str::trim)
+            .filter(|part| !part.is_empty() && *part != "*" && *part != "latest")
+        {
+            let sign = OPERATORS
+                .iter()
+                .find_map(|(sign, comparison)| Some((*comparison, part.strip_prefix(sign)?)));
             let (comparison, version) = sign.unwrap_or((Comparison::Equal, part));
-            parts.push((comparison, parse(version.trim()).ok_or_else(|| format!("`{part}` is no comparison with a version"))?));
+            parts.push((
+                comparison,
+                parse(version.trim())
+                    .ok_or_else(|| format!("`{part}` is no comparison with a version"))?,
+            ));
         }
         Ok(Range { text: text.trim().to_owned(), parts })
     }
@@ -59,12 +69,18 @@ impl Range {
             Comparison::More => precedence(other).is_gt(),
             Comparison::AtLeast => precedence(other).is_ge(),
         });
-        holds && (previews || version.pre.is_empty() || self.parts.iter().any(|(_, other)| !other.pre.is_empty()))
+        holds
+            && (previews
+                || version.pre.is_empty()
+                || self.parts.iter().any(|(_, other)| !other.pre.is_empty()))
     }
 
     /// Returns the only version that the range allows, if it names one.
     pub fn exact(&self) -> Option<&Version> {
-        self.parts.iter().find(|(comparison, _)| *comparison == Comparison::Equal).map(|(_, version)| version)
+        self.parts
+            .iter()
+            .find(|(comparison, _)| *comparison == Comparison::Equal)
+            .map(|(_, version)| version)
     }
 }
 
@@ -96,7 +112,8 @@ pub fn parse(text: &str) -> Option<Version> {
 pub fn unsuited(requires_ansible: Option<&str>) -> Option<String> {
     let wanted = requires_ansible?;
     let (range, own) = (Range::parse(wanted).ok()?, parse(language::ANSIBLE_CORE_VERSION)?);
-    (!range.allows(&own, true)).then(|| format!("it is for ansible-core {wanted}, and this program follows {own}"))
+    (!range.allows(&own, true))
+        .then(|| format!("it is for ansible-core {wanted}, and this program follows {own}"))
 }
 
 /// Returns a sort key for role tags, which need not be valid versions. Numbers sort by value and
@@ -108,7 +125,9 @@ pub fn loose(tag: &str) -> Vec<(bool, u64, String)> {
         let is_digit = letter.is_ascii_digit();
         if !letter.is_alphanumeric() {
             parts.push((true, 0, String::new()));
-        } else if let Some(last) = parts.last_mut().filter(|last| last.0 == is_digit && (is_digit || !last.2.is_empty())) {
+        } else if let Some(last) =
+            parts.last_mut().filter(|last| last.0 == is_digit && (is_digit || !last.2.is_empty()))
+        {
             last.2.push(letter);
         } else {
             parts.push((is_digit, 0, letter.to_string()));
@@ -146,7 +165,11 @@ mod tests {
             (">=1.0.0", "1.0.0+build.7", true),
         ] {
             let parsed = Range::parse(range).unwrap();
-            assert_eq!(parsed.allows(&Version::parse(version).unwrap(), false), allowed, "{version} in {range}");
+            assert_eq!(
+                parsed.allows(&Version::parse(version).unwrap(), false),
+                allowed,
+                "{version} in {range}"
+            );
         }
         assert!(Range::parse("*").unwrap().allows(&Version::parse("2.0.0-beta.1").unwrap(), true));
         assert!(Range::parse(">=x").is_err() && Range::parse("1.2.3.4").is_err());
@@ -154,7 +177,8 @@ mod tests {
 
     #[test]
     fn tags_of_roles_have_an_order() {
-        let ordered = ["0.9", "1.0-beta", "1.0-rc1", "1.0-rc2", "v1.0", "1.0.1", "1.2", "v1.10.0", "2.0"];
+        let ordered =
+            ["0.9", "1.0-beta", "1.0-rc1", "1.0-rc2", "v1.0", "1.0.1", "1.2", "v1.10.0", "2.0"];
         for pair in ordered.windows(2) {
             assert!(loose(pair[0]) < loose(pair[1]), "{} < {}", pair[0], pair[1]);
         }

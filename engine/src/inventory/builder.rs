@@ -25,7 +25,8 @@ fn add(vars: &mut Arc<Vars>, more: Vars, merge: bool) {
 }
 
 /// Variables that are passed as arguments to `ssh`.
-const SSH_ARGUMENT_VARS: [&str; 4] = ["ansible_host", "ansible_ssh_host", "ansible_user", "ansible_ssh_user"];
+const SSH_ARGUMENT_VARS: [&str; 4] =
+    ["ansible_host", "ansible_ssh_host", "ansible_user", "ansible_ssh_user"];
 
 /// The inventory and errors accumulated so far.
 #[derive(Default)]
@@ -61,10 +62,21 @@ impl InventoryBuilder {
         if self.reading.group_names == GroupNames::Kept {
             return written.to_owned();
         }
-        let is_valid = |at: usize, letter: char| letter == '_' || letter.is_alphabetic() || at > 0 && letter.is_numeric();
-        let name: String = written.chars().enumerate().map(|(at, letter)| if is_valid(at, letter) { letter } else { '_' }).collect();
-        if name != written && self.reading.group_names == GroupNames::Changed && !self.inventory.groups.contains_key(&name) {
-            self.warn(Diagnostic::input(format!("the group `{written}` is called `{name}`, as `force_valid_group_names` asks for")));
+        let is_valid = |at: usize, letter: char| {
+            letter == '_' || letter.is_alphabetic() || at > 0 && letter.is_numeric()
+        };
+        let name: String = written
+            .chars()
+            .enumerate()
+            .map(|(at, letter)| if is_valid(at, letter) { letter } else { '_' })
+            .collect();
+        if name != written
+            && self.reading.group_names == GroupNames::Changed
+            && !self.inventory.groups.contains_key(&name)
+        {
+            self.warn(Diagnostic::input(format!(
+                "the group `{written}` is called `{name}`, as `force_valid_group_names` asks for"
+            )));
         }
         name
     }
@@ -76,8 +88,14 @@ impl InventoryBuilder {
         if enabled.is_empty() || enabled.iter().any(|name| names.contains(&name.as_str())) {
             return Ok(());
         }
-        let error = Diagnostic::input(format!("`{}` is not read: `enable_plugins` names no `{}`", path.display(), names.join("` or `")));
-        Err(Box::new(error.hint("add it to `enable_plugins` in the section `inventory` of `ansible.cfg`")))
+        let error = Diagnostic::input(format!(
+            "`{}` is not read: `enable_plugins` names no `{}`",
+            path.display(),
+            names.join("` or `")
+        ));
+        Err(Box::new(
+            error.hint("add it to `enable_plugins` in the section `inventory` of `ansible.cfg`"),
+        ))
     }
 
     /// Adds a child group to a parent. A cycle is an error.
@@ -86,7 +104,8 @@ impl InventoryBuilder {
         self.group(child);
         self.group(parent);
         if self.inventory.contains_group(child, parent) {
-            let error = Diagnostic::input(format!("group `{child}` would contain itself")).at(place);
+            let error =
+                Diagnostic::input(format!("group `{child}` would contain itself")).at(place);
             self.errors.push(error.label(format!("`{parent}` is already within `{child}`")));
             return;
         }
@@ -98,7 +117,11 @@ impl InventoryBuilder {
     pub(super) fn host(&mut self, name: &str, group: &str) {
         let group = &*self.group_name(group);
         let source = &self.source;
-        let host = self.inventory.hosts.entry(name.to_owned()).or_insert_with(|| Host { source: source.clone(), ..Host::default() });
+        let host = self
+            .inventory
+            .hosts
+            .entry(name.to_owned())
+            .or_insert_with(|| Host { source: source.clone(), ..Host::default() });
         if group != "all" {
             host.groups.insert(group.to_owned());
         }
@@ -110,7 +133,10 @@ impl InventoryBuilder {
         let (names, port) = match host_names::expand(written) {
             Ok(expanded) => expanded,
             Err(why) => {
-                let error = Diagnostic::input(format!("`{}` is not a host", written.escape_debug())).at(place).label(why);
+                let error =
+                    Diagnostic::input(format!("`{}` is not a host", written.escape_debug()))
+                        .at(place)
+                        .label(why);
                 self.errors.push(error);
                 return Vec::new();
             }
@@ -118,7 +144,10 @@ impl InventoryBuilder {
         for name in &names {
             self.host(name, group);
             if let Some(port) = port {
-                let node = language::yaml::Node::new(place.clone(), language::yaml::Data::Int(port.into()));
+                let node = language::yaml::Node::new(
+                    place.clone(),
+                    language::yaml::Data::Int(port.into()),
+                );
                 self.host_var(name, "ansible_port", Var::Source(node));
             }
         }
@@ -162,8 +191,8 @@ impl InventoryBuilder {
         }
         let value = var.raw();
         if let Some(text) = value.as_str().filter(|t| t.starts_with('-')) {
-            let error =
-                Diagnostic::input(format!("`{name}` cannot start with `-`")).label(format!("ssh would take `{text}` for an option"));
+            let error = Diagnostic::input(format!("`{name}` cannot start with `-`"))
+                .label(format!("ssh would take `{text}` for an option"));
             self.errors.push(place_of(var).map_or(error.clone(), |place| error.at(place)));
         }
     }
@@ -171,8 +200,15 @@ impl InventoryBuilder {
     /// Finalises the inventory after all sources are read: every group descends from `all`, and
     /// `ungrouped` contains the hosts without a group.
     pub(super) fn settle(&mut self) {
-        let within: std::collections::HashSet<String> = self.inventory.groups.values().flat_map(|g| g.children.iter().cloned()).collect();
-        let roots: Vec<String> = self.inventory.groups.keys().filter(|g| *g != "all" && !within.contains(*g)).cloned().collect();
+        let within: std::collections::HashSet<String> =
+            self.inventory.groups.values().flat_map(|g| g.children.iter().cloned()).collect();
+        let roots: Vec<String> = self
+            .inventory
+            .groups
+            .keys()
+            .filter(|g| *g != "all" && !within.contains(*g))
+            .cloned()
+            .collect();
         for root in roots {
             self.inventory.link("all", &root);
         }
@@ -186,22 +222,34 @@ impl InventoryBuilder {
                     host.groups.shift_remove("ungrouped");
                 }
             }
-            ungrouped.hosts.retain(|name| hosts.get(name).is_some_and(|h| h.groups.contains("ungrouped")));
+            ungrouped
+                .hosts
+                .retain(|name| hosts.get(name).is_some_and(|h| h.groups.contains("ungrouped")));
         }
-        let both: Vec<String> = self.inventory.groups.keys().filter(|g| self.inventory.hosts.contains_key(*g)).cloned().collect();
+        let both: Vec<String> = self
+            .inventory
+            .groups
+            .keys()
+            .filter(|g| self.inventory.hosts.contains_key(*g))
+            .cloned()
+            .collect();
         for name in both {
             self.warn(
-                Diagnostic::input(format!("`{name}` names both a host and a group")).hint("rename one; patterns take it for the group"),
+                Diagnostic::input(format!("`{name}` names both a host and a group"))
+                    .hint("rename one; patterns take it for the group"),
             );
         }
     }
 
     /// Reads the `group_vars/` and `host_vars/` next to the sources read so far.
     pub(super) fn read_folders(&mut self) {
-        let folders: Vec<PathBuf> = self.inventory.sources.iter().map(|path| super::sources::folder_of(path)).collect();
+        let folders: Vec<PathBuf> =
+            self.inventory.sources.iter().map(|path| super::sources::folder_of(path)).collect();
         folders.iter().for_each(|folder| self.folder(folder));
         // The caller builds groups from the variables of every host.
-        self.errors.extend(self.inventory.require_variables(self.inventory.hosts.keys()).err().map(|error| *error));
+        self.errors.extend(
+            self.inventory.require_variables(self.inventory.hosts.keys()).err().map(|error| *error),
+        );
         // They are read again once all groups are known.
         self.inventory.unreadable = super::UnreadableVars::default();
         self.inventory.folders.clear();
@@ -228,7 +276,9 @@ impl InventoryBuilder {
             }
         }
         for name in super::LOCAL_NAMES.into_iter().filter(|name| !hosts.contains_key(*name)) {
-            unreadable.hosts.extend(folders.host(name, &mut Vec::new()).err().map(|error| (name.to_owned(), *error)));
+            unreadable.hosts.extend(
+                folders.host(name, &mut Vec::new()).err().map(|error| (name.to_owned(), *error)),
+            );
         }
         self.inventory.folders.push(folders);
     }

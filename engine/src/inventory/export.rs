@@ -37,8 +37,8 @@ struct Target {
 const NON_NETWORK_CONNECTIONS: [&str; 2] = ["local", "docker"];
 
 impl Inventory {
-    /// Renders all hosts that are reached over a network in `format`, sorted by name. Also returns warnings about hosts that cannot be
-    /// exported.
+    /// Renders all hosts that are reached over a network in `format`, sorted by name. Also returns
+    /// warnings about hosts that cannot be exported.
     pub fn exported(self, format: Format) -> (String, Vec<Diagnostic>) {
         let inventory = Arc::new(self);
         let templates = Templates::decrypting(inventory.reading.vault.clone());
@@ -53,7 +53,9 @@ impl Inventory {
         }
         let text = match format {
             Format::SshConfig => ssh_config(&targets, &mut warnings),
-            Format::Terraform => pretty(&json!({ "hosts": targets.iter().map(of_terraform).collect::<Map<_, _>>() })),
+            Format::Terraform => {
+                pretty(&json!({ "hosts": targets.iter().map(of_terraform).collect::<Map<_, _>>() }))
+            }
             Format::Prometheus => pretty(&targets.iter().map(of_prometheus).collect()),
         };
         (text, warnings)
@@ -70,21 +72,36 @@ impl Target {
     fn of(name: &str, inventory: &Arc<Inventory>, templates: &Templates) -> Result<Option<Target>> {
         let scope = scope_of(inventory, name);
         let first = |variables: &[&str]| {
-            variables.iter().find_map(|variable| rendered_variable(variable, templates, &scope).transpose()).transpose()
+            variables
+                .iter()
+                .find_map(|variable| rendered_variable(variable, templates, &scope).transpose())
+                .transpose()
         };
-        let text = |variables: &[&str]| Ok::<_, Box<Diagnostic>>(first(variables)?.map(|value| value.to_string()));
-        let number = |variables: &[&str]| Ok::<_, Box<Diagnostic>>(text(variables)?.and_then(|text| text.parse().ok()));
+        let text = |variables: &[&str]| {
+            Ok::<_, Box<Diagnostic>>(first(variables)?.map(|value| value.to_string()))
+        };
+        let number = |variables: &[&str]| {
+            Ok::<_, Box<Diagnostic>>(text(variables)?.and_then(|text| text.parse().ok()))
+        };
         let connection = text(&["ansible_connection"])?.unwrap_or_default();
-        if NON_NETWORK_CONNECTIONS.iter().any(|kind| connection.rsplit('.').next().is_some_and(|short| short.starts_with(kind))) {
+        if NON_NETWORK_CONNECTIONS
+            .iter()
+            .any(|kind| connection.rsplit('.').next().is_some_and(|short| short.starts_with(kind)))
+        {
             return Ok(None);
         }
         Ok(Some(Target {
             name: name.to_owned(),
-            address: text(&["ansible_ssh_host", "ansible_host"])?.unwrap_or_else(|| name.to_owned()),
+            address: text(&["ansible_ssh_host", "ansible_host"])?
+                .unwrap_or_else(|| name.to_owned()),
             user: text(&["ansible_ssh_user", "ansible_user"])?,
             port: number(&["ansible_ssh_port", "ansible_port"])?,
             key: text(&["ansible_ssh_private_key_file", "ansible_private_key_file"])?,
-            groups: inventory.groups_of(name).into_iter().filter(|group| group != "ungrouped").collect(),
+            groups: inventory
+                .groups_of(name)
+                .into_iter()
+                .filter(|group| group != "ungrouped")
+                .collect(),
             metrics: number(&["prometheus_port"])?.unwrap_or(9100),
         }))
     }
@@ -92,13 +109,19 @@ impl Target {
 
 /// Returns the rendered, unredacted value of a variable, or `None` if it is undefined, null or
 /// empty.
-fn rendered_variable(variable: &str, templates: &Templates, scope: &Arc<dyn Scope>) -> Result<Option<Value>> {
+fn rendered_variable(
+    variable: &str,
+    templates: &Templates,
+    scope: &Arc<dyn Scope>,
+) -> Result<Option<Value>> {
     if scope.lookup(variable).is_none() {
         return Ok(None);
     }
     let place = language::source::Place::nowhere(variable);
-    let value = templates.value(&Node::new(place, Data::Str(format!("{{{{ {variable} }}}}").into())), scope)?;
-    Ok(Some(value.reveal().clone()).filter(|value| !matches!(value, Value::Null) && value.as_str() != Some("")))
+    let value = templates
+        .value(&Node::new(place, Data::Str(format!("{{{{ {variable} }}}}").into())), scope)?;
+    Ok(Some(value.reveal().clone())
+        .filter(|value| !matches!(value, Value::Null) && value.as_str() != Some("")))
 }
 
 /// Renders the targets as `Host` blocks for an SSH configuration. Skips, with a warning, targets
@@ -113,18 +136,35 @@ fn ssh_config(targets: &[Target], warnings: &mut Vec<Diagnostic>) -> String {
             ("Port", port.as_ref()),
             ("IdentityFile", target.key.as_ref()),
         ];
-        let words: Vec<&String> = std::iter::once(&target.name).chain(lines.iter().filter_map(|(_, value)| *value)).collect();
+        let words: Vec<&String> = std::iter::once(&target.name)
+            .chain(lines.iter().filter_map(|(_, value)| *value))
+            .collect();
         let is_pattern = target.name.contains(['*', '?', '!', ',']);
-        if is_pattern || words.iter().any(|word| word.chars().any(|c| c.is_control() || matches!(c, '"' | '\\'))) {
-            let warning = Diagnostic::input(format!("`{}` cannot stand in the configuration of ssh", target.name.escape_debug()));
-            warnings.push(warning.note("it is left out: a word of it has characters that mean something else there"));
+        if is_pattern
+            || words
+                .iter()
+                .any(|word| word.chars().any(|c| c.is_control() || matches!(c, '"' | '\\')))
+        {
+            let warning = Diagnostic::input(format!(
+                "`{}` cannot stand in the configuration of ssh",
+                target.name.escape_debug()
+            ));
+            warnings.push(warning.note(
+                "it is left out: a word of it has characters that mean something else there",
+            ));
             continue;
         }
         // Writing to a `String` cannot fail.
         let _ = writeln!(out, "Host {}", quoted(&target.name));
-        for (keyword, value) in lines.iter().filter_map(|(keyword, value)| Some((keyword, (*value)?))) {
+        for (keyword, value) in
+            lines.iter().filter_map(|(keyword, value)| Some((keyword, (*value)?)))
+        {
             // `ssh` expands `%` tokens in these options.
-            let value = if matches!(*keyword, "HostName" | "IdentityFile") { value.replace('%', "%%") } else { value.clone() };
+            let value = if matches!(*keyword, "HostName" | "IdentityFile") {
+                value.replace('%', "%%")
+            } else {
+                value.clone()
+            };
             let _ = writeln!(out, "  {keyword} {}", quoted(&value));
         }
     }
@@ -145,7 +185,11 @@ fn of_terraform(target: &Target) -> (String, Json) {
 /// Returns a target as an entry for Prometheus's `file_sd_configs`. Source:
 /// <https://prometheus.io/docs/prometheus/latest/configuration/configuration/#file_sd_config>.
 fn of_prometheus(target: &Target) -> Json {
-    let address = if target.address.contains(':') { format!("[{}]", target.address) } else { target.address.clone() };
+    let address = if target.address.contains(':') {
+        format!("[{}]", target.address)
+    } else {
+        target.address.clone()
+    };
     // Surround every group with commas, as Prometheus does for Consul tags, so that `.*,web,.*`
     // matches a whole name.
     let groups = format!(",{},", target.groups.join(","));
@@ -163,14 +207,24 @@ mod tests {
                     a 1: {ansible_host: '{{ ip }}', ansible_user: ann, ansible_port: 2222, prometheus_port: 9}\n    b: {ansible_host: 'fe80::1'}\n";
         let path = folder.path().join("hosts.yaml");
         std::fs::write(&path, text).unwrap();
-        let exported = |format| Inventory::read(&[path.display().to_string()]).unwrap().exported(format);
+        let exported =
+            |format| Inventory::read(&[path.display().to_string()]).unwrap().exported(format);
         let (text, warnings) = exported(Format::SshConfig);
-        assert_eq!(text, "Host \"a 1\"\n  HostName 10.0.0.9\n  User ann\n  Port 2222\nHost b\n  HostName fe80::1\n");
+        assert_eq!(
+            text,
+            "Host \"a 1\"\n  HostName 10.0.0.9\n  User ann\n  Port 2222\nHost b\n  HostName fe80::1\n"
+        );
         assert!(warnings[0].summary.contains("`w*`"), "{warnings:?}");
         let hosts: Json = serde_json::from_str(&exported(Format::Terraform).0).unwrap();
-        assert_eq!(hosts["hosts"]["a 1"], json!({"address": "10.0.0.9", "user": "ann", "port": 2222, "groups": ["web"]}));
+        assert_eq!(
+            hosts["hosts"]["a 1"],
+            json!({"address": "10.0.0.9", "user": "ann", "port": 2222, "groups": ["web"]})
+        );
         let targets: Json = serde_json::from_str(&exported(Format::Prometheus).0).unwrap();
-        assert_eq!(targets[0], json!({"targets": ["10.0.0.9:9"], "labels": {"instance": "a 1", "groups": ",web,"}}));
+        assert_eq!(
+            targets[0],
+            json!({"targets": ["10.0.0.9:9"], "labels": {"instance": "a 1", "groups": ",web,"}})
+        );
         assert_eq!(targets[1]["targets"], json!(["[fe80::1]:9100"]));
     }
 }

@@ -37,20 +37,26 @@ impl Folders {
 
     /// Reads a group's variables, appending any warnings to `warnings`.
     pub(super) fn group(&self, name: &str, warnings: &mut Vec<Diagnostic>) -> Result<Vars> {
-        self.groups.get(name).map_or(Ok(Vars::default()), |paths| read_all(paths, &self.vault, warnings))
+        self.groups
+            .get(name)
+            .map_or(Ok(Vars::default()), |paths| read_all(paths, &self.vault, warnings))
     }
 
     /// Reads a host's variables, appending any warnings to `warnings`.
     pub(super) fn host(&self, name: &str, warnings: &mut Vec<Diagnostic>) -> Result<Vars> {
-        self.hosts.get(name).map_or(Ok(Vars::default()), |paths| read_all(paths, &self.vault, warnings))
+        self.hosts
+            .get(name)
+            .map_or(Ok(Vars::default()), |paths| read_all(paths, &self.vault, warnings))
     }
 
-    /// Reads the variables of every group and host that has a file here, and returns the errors separately.
+    /// Reads the variables of every group and host that has a file here, and returns the errors
+    /// separately.
     pub(super) fn all(&self) -> (PlaybookVars, UnreadableVars) {
         let (mut vars, mut unreadable) = (PlaybookVars::default(), UnreadableVars::default());
-        for (files, read, errors) in
-            [(&self.groups, &mut vars.groups, &mut unreadable.groups), (&self.hosts, &mut vars.hosts, &mut unreadable.hosts)]
-        {
+        for (files, read, errors) in [
+            (&self.groups, &mut vars.groups, &mut unreadable.groups),
+            (&self.hosts, &mut vars.hosts, &mut unreadable.hosts),
+        ] {
             for (name, paths) in files {
                 match read_all(paths, &self.vault, &mut vars.warnings) {
                     Ok(found) => _ = read.insert(name.clone(), Arc::new(found)),
@@ -64,10 +70,21 @@ impl Folders {
 
 /// Returns the sorted entry names of a directory, or an empty list if it does not exist.
 pub(super) fn entries(folder: &Path) -> Result<Vec<String>> {
-    let failed =
-        |e: std::io::Error| Box::new(Diagnostic::input(format!("cannot read the folder `{}`", folder.display())).note(e.to_string()));
+    let failed = |e: std::io::Error| {
+        Box::new(
+            Diagnostic::input(format!("cannot read the folder `{}`", folder.display()))
+                .note(e.to_string()),
+        )
+    };
     let entries = match fs::read_dir(folder) {
-        Err(e) if matches!(e.kind(), std::io::ErrorKind::NotFound | std::io::ErrorKind::NotADirectory) => return Ok(Vec::new()),
+        Err(e)
+            if matches!(
+                e.kind(),
+                std::io::ErrorKind::NotFound | std::io::ErrorKind::NotADirectory
+            ) =>
+        {
+            return Ok(Vec::new());
+        }
         entries => entries.map_err(failed)?,
     };
     let mut names = Vec::new();
@@ -93,7 +110,11 @@ fn files_by_name(folder: &Path) -> Result<IndexMap<String, Vec<PathBuf>>> {
     };
     let mut sealed: IndexMap<String, Vec<PathBuf>> = IndexMap::new();
     for file in names.iter().filter(|n| !n.starts_with('.') && !n.ends_with('~')) {
-        if let Some(name) = SOPS_EXTENSIONS.iter().find_map(|ending| file.strip_suffix(ending)).filter(|name| !name.is_empty()) {
+        if let Some(name) = SOPS_EXTENSIONS
+            .iter()
+            .find_map(|ending| file.strip_suffix(ending))
+            .filter(|name| !name.is_empty())
+        {
             sealed.entry(name.to_owned()).or_default().push(folder.join(file));
             continue;
         }
@@ -103,7 +124,8 @@ fn files_by_name(folder: &Path) -> Result<IndexMap<String, Vec<PathBuf>>> {
             }
         }
     }
-    let mut found: IndexMap<String, Vec<PathBuf>> = best.into_iter().map(|(name, (_, path))| (name, vec![path])).collect();
+    let mut found: IndexMap<String, Vec<PathBuf>> =
+        best.into_iter().map(|(name, (_, path))| (name, vec![path])).collect();
     sealed.into_iter().for_each(|(name, paths)| found.entry(name).or_default().extend(paths));
     Ok(found)
 }
@@ -125,8 +147,13 @@ fn read(path: &Path, vault: &Vault, warnings: &mut Vec<Diagnostic>) -> Result<Va
     let mut vars = Vars::default();
     for name in entries(path)?.iter().filter(|n| !n.starts_with('.') && !n.ends_with('~')) {
         let inner = path.join(name);
-        let ending = Path::new(name).extension().map(|e| format!(".{}", e.to_string_lossy())).unwrap_or_default();
-        if (inner.is_dir() && ending.is_empty()) || (inner.is_file() && EXTENSIONS.contains(&ending.as_str())) {
+        let ending = Path::new(name)
+            .extension()
+            .map(|e| format!(".{}", e.to_string_lossy()))
+            .unwrap_or_default();
+        if (inner.is_dir() && ending.is_empty())
+            || (inner.is_file() && EXTENSIONS.contains(&ending.as_str()))
+        {
             vars.extend(read(&inner, vault, warnings)?);
         }
     }
@@ -136,9 +163,13 @@ fn read(path: &Path, vault: &Vault, warnings: &mut Vec<Diagnostic>) -> Result<Va
 fn read_file(path: &Path, vault: &Vault, warnings: &mut Vec<Diagnostic>) -> Result<Vars> {
     let documents = yaml::parse(&vault.source(path)?)?;
     warnings.extend(documents.warnings);
-    let Some(root) = documents.nodes.first().filter(|n| !n.is_null()) else { return Ok(Vars::default()) };
+    let Some(root) = documents.nodes.first().filter(|n| !n.is_null()) else {
+        return Ok(Vars::default());
+    };
     if let Some(second) = documents.nodes.get(1) {
-        return Err(Box::new(Diagnostic::input("a file of variables has one document only").at(second.place())));
+        return Err(Box::new(
+            Diagnostic::input("a file of variables has one document only").at(second.place()),
+        ));
     }
     let Some(pairs) = root.as_map() else {
         return Err(Box::new(
@@ -147,5 +178,8 @@ fn read_file(path: &Path, vault: &Vault, warnings: &mut Vec<Diagnostic>) -> Resu
                 .label(format!("this is {}", language::diagnostic::with_article(root.type_name()))),
         ));
     };
-    Ok(pairs.iter().map(|(key, value)| (key.raw().to_string(), Var::Source(value.clone()))).collect())
+    Ok(pairs
+        .iter()
+        .map(|(key, value)| (key.raw().to_string(), Var::Source(value.clone())))
+        .collect())
 }

@@ -27,7 +27,9 @@ pub(super) fn refusal(name: &str) -> Option<String> {
     if name.trim().is_empty() {
         Some("a host needs a name".into())
     } else if name.starts_with('-') {
-        Some(format!("a host name cannot start with `-`: programs would take `{name}` for an option"))
+        Some(format!(
+            "a host name cannot start with `-`: programs would take `{name}` for an option"
+        ))
     } else if name.chars().any(char::is_control) {
         Some("a host name cannot hold control characters".into())
     } else {
@@ -53,7 +55,9 @@ pub(super) fn split_port(written: &str) -> Result<(&str, Option<u16>), String> {
     let outside = written.rfind(']').map_or(0, |end| end + 1);
     match written[outside..].split_once(':') {
         Some((_, "")) => Err("a host name cannot end with `:`; a port is expected there".into()),
-        Some((head, port)) if !port.contains(':') => Ok((&written[..outside + head.len()], Some(parse_port(port)?))),
+        Some((head, port)) if !port.contains(':') => {
+            Ok((&written[..outside + head.len()], Some(parse_port(port)?)))
+        }
         Some(_) => Err("a name with several `:` must be an IPv6 address".into()),
         None => Ok((written, None)),
     }
@@ -73,7 +77,10 @@ fn expand_ranges(name: &str) -> Result<Vec<String>, String> {
         if names.len().saturating_mul(items.len()) > RANGE_LIMIT {
             return Err(format!("`{name}` stands for more than {RANGE_LIMIT} hosts"));
         }
-        names = names.iter().flat_map(|n| items.iter().map(move |item| format!("{n}{head}{item}"))).collect();
+        names = names
+            .iter()
+            .flat_map(|n| items.iter().map(move |item| format!("{n}{head}{item}")))
+            .collect();
         rest = tail;
     }
     names.iter_mut().for_each(|n| n.push_str(rest));
@@ -93,10 +100,19 @@ fn items(range: &str) -> Result<Vec<String>, String> {
     let parts: Vec<&str> = range.split(':').collect();
     let (first, last, step) = match parts[..] {
         [first, last] => (first, last, 1),
-        [first, last, step] => {
-            (first, last, step.parse().ok().filter(|s| *s > 0).ok_or_else(|| format!("the step of `[{range}]` must be 1 or more"))?)
+        [first, last, step] => (
+            first,
+            last,
+            step.parse()
+                .ok()
+                .filter(|s| *s > 0)
+                .ok_or_else(|| format!("the step of `[{range}]` must be 1 or more"))?,
+        ),
+        _ => {
+            return Err(format!(
+                "`[{range}]` is not a range; write `[1:10]`, `[1:10:2]` or `[a:f]`"
+            ));
         }
-        _ => return Err(format!("`[{range}]` is not a range; write `[1:10]`, `[1:10:2]` or `[a:f]`")),
     };
     let first = if first.is_empty() { "0" } else { first };
     if last.is_empty() {
@@ -108,10 +124,15 @@ fn items(range: &str) -> Result<Vec<String>, String> {
             return Err(format!("both ends of `[{range}]` must have the same number of digits"));
         }
         let width = if padded { first.len() } else { 0 };
-        return checked_range(range, from, to)?.step_by(step).map(|n| Ok(format!("{n:0width$}"))).collect();
+        return checked_range(range, from, to)?
+            .step_by(step)
+            .map(|n| Ok(format!("{n:0width$}")))
+            .collect();
     }
     const LETTERS: &str = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
-    let index = |text: &str| LETTERS.find(text).filter(|_| text.len() == 1).and_then(|i| u32::try_from(i).ok());
+    let index = |text: &str| {
+        LETTERS.find(text).filter(|_| text.len() == 1).and_then(|i| u32::try_from(i).ok())
+    };
     match (index(first), index(last)) {
         (Some(from), Some(to)) => Ok(checked_range(range, from, to)?
             .step_by(step)
@@ -155,7 +176,11 @@ mod tests {
             ("a[1]", &["a[1]"], None),
         ];
         for (written, names, port) in table {
-            assert_eq!(expand(written), Ok((names.iter().map(|n| (*n).to_owned()).collect(), port)), "{written}");
+            assert_eq!(
+                expand(written),
+                Ok((names.iter().map(|n| (*n).to_owned()).collect(), port)),
+                "{written}"
+            );
         }
     }
 

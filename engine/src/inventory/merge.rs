@@ -8,7 +8,9 @@ use protocol::value::Value;
 
 /// Merges `strong` into `weak`. Dictionaries are merged recursively, and other values are replaced.
 pub(crate) fn nodes(weak: &Node, strong: &Node) -> Node {
-    let (Some(below), Some(above)) = (weak.as_map(), strong.as_map()) else { return strong.clone() };
+    let (Some(below), Some(above)) = (weak.as_map(), strong.as_map()) else {
+        return strong.clone();
+    };
     let mut pairs = below.to_vec();
     for (key, value) in above {
         let name = key.raw();
@@ -53,8 +55,12 @@ pub(crate) fn insert(vars: &mut Vars, name: String, var: Var) {
     let merged = match (vars.get(&name), &var) {
         (Some(Var::Source(below)), Var::Source(above)) => Some(Var::Source(nodes(below, above))),
         (Some(Var::Data(below)), Var::Data(above)) => Some(Var::Data(values(below, above))),
-        (Some(Var::Source(below)), Var::Data(above)) => node(above, below.place()).map(|above| Var::Source(nodes(below, &above))),
-        (Some(Var::Data(below)), Var::Source(above)) => node(below, above.place()).map(|below| Var::Source(nodes(&below, above))),
+        (Some(Var::Source(below)), Var::Data(above)) => {
+            node(above, below.place()).map(|above| Var::Source(nodes(below, &above)))
+        }
+        (Some(Var::Data(below)), Var::Source(above)) => {
+            node(below, above.place()).map(|below| Var::Source(nodes(&below, above)))
+        }
         (None, _) => None,
     };
     vars.insert(name, merged.unwrap_or(var));
@@ -78,7 +84,9 @@ fn node(value: &Value, place: &Place) -> Option<Node> {
         Value::Int(i) => Data::Int(*i),
         Value::Float(f) => Data::Float(*f),
         Value::Str(s) => Data::Unsafe(Node::new(place.clone(), Data::Str(s.clone()))),
-        Value::List(items) => Data::List(items.iter().map(|v| node(v, place)).collect::<Option<_>>()?),
+        Value::List(items) => {
+            Data::List(items.iter().map(|v| node(v, place)).collect::<Option<_>>()?)
+        }
         Value::Map(pairs) => {
             // Keys are strings and are never rendered.
             let pair = |(k, v): (&Value, &Value)| Some((key(k, place)?, node(v, place)?));
@@ -89,10 +97,13 @@ fn node(value: &Value, place: &Place) -> Option<Node> {
     Some(Node::new(place.clone(), data))
 }
 
-/// Converts a dictionary key into a node that is never rendered: a plain string unless it contains `{`.
+/// Converts a dictionary key into a node that is never rendered: a plain string unless it contains
+/// `{`.
 fn key(value: &Value, place: &Place) -> Option<Node> {
     match value {
-        Value::Str(text) if !text.contains('{') => Some(Node::new(place.clone(), Data::Str(text.clone()))),
+        Value::Str(text) if !text.contains('{') => {
+            Some(Node::new(place.clone(), Data::Str(text.clone())))
+        }
         other => node(other, place),
     }
 }

@@ -39,20 +39,30 @@ impl Scope for Pairs {
 impl<'a> Options<'a> {
     pub(super) fn new(file: &'a Node, reading: &'a Reading) -> Options<'a> {
         let scope = Arc::new(Pairs(reading.extra.clone()));
-        Options { file, reading, around: Environment::of_process(), templates: Templates::decrypting(reading.vault.clone()), scope }
+        Options {
+            file,
+            reading,
+            around: Environment::of_process(),
+            templates: Templates::decrypting(reading.vault.clone()),
+            scope,
+        }
     }
 
     /// Returns the rendered value of the first of these aliases that the file sets, or `None` if
     /// none is set or the value is null.
     pub(super) fn value(&self, names: &[&str]) -> Result<Option<Value>> {
         let Some(node) = names.iter().find_map(|name| self.file.get(name)) else { return Ok(None) };
-        Ok(Some(self.templates.value(node, &self.scope)?).filter(|value| !matches!(value, Value::Null)))
+        Ok(Some(self.templates.value(node, &self.scope)?)
+            .filter(|value| !matches!(value, Value::Null)))
     }
 
     /// Returns an option, by any of its aliases, as a rendered and unredacted string. Returns
     /// `None` if it is unset or empty.
     pub(super) fn text(&self, names: &[&str]) -> Result<Option<String>> {
-        Ok(self.value(names)?.map(|value| value.reveal().to_string()).filter(|text| !text.is_empty()))
+        Ok(self
+            .value(names)?
+            .map(|value| value.reveal().to_string())
+            .filter(|text| !text.is_empty()))
     }
 
     /// Returns an option as a string, or else the first of the environment variables `variables`
@@ -61,12 +71,18 @@ impl<'a> Options<'a> {
         Ok(self.text(names)?.or_else(|| self.around.first(variables).map(str::to_owned)))
     }
 
-    /// Returns a required option, such as a credential, from the file or else from the environment variables `variables`. Fails with a hint
-    /// if it is unset.
-    pub(super) fn needed(&self, service: &str, names: &[&str], variables: &[&str]) -> Result<String> {
+    /// Returns a required option, such as a credential, from the file or else from the environment
+    /// variables `variables`. Fails with a hint if it is unset.
+    pub(super) fn needed(
+        &self,
+        service: &str,
+        names: &[&str],
+        variables: &[&str],
+    ) -> Result<String> {
         self.text_or(names, variables)?.ok_or_else(|| {
             let name = names.first().copied().unwrap_or_default();
-            let places = std::iter::once(format!("`{name}`")).chain(variables.first().map(|name| (*name).to_owned()));
+            let places = std::iter::once(format!("`{name}`"))
+                .chain(variables.first().map(|name| (*name).to_owned()));
             let failure = Failure::new(format!("{service} is not asked without `{name}`"));
             self.failed(failure.hint(format!("set {}", places.collect::<Vec<_>>().join(" or "))))
         })
@@ -84,7 +100,8 @@ impl<'a> Options<'a> {
         bool::from_value(&value).map_err(|_| self.wrong(name, "is yes or no", &value))
     }
 
-    /// Returns the boolean `name` of the nested dictionary `part`, or the default `usual` if it is unset.
+    /// Returns the boolean `name` of the nested dictionary `part`, or the default `usual` if it is
+    /// unset.
     pub(super) fn flag_of(&self, part: &Node, name: &str, usual: bool) -> Result<bool> {
         let Some(node) = part.get(name).filter(|node| !node.is_null()) else { return Ok(usual) };
         let value = self.templates.value(node, &self.scope)?;
@@ -103,7 +120,9 @@ impl<'a> Options<'a> {
         Ok(match self.value(&[name])? {
             None => Vec::new(),
             Some(Value::List(items)) => items.to_vec(),
-            Some(Value::Str(text)) => text.split(',').map(|item| Value::str(item.trim())).filter(Value::truthy).collect(),
+            Some(Value::Str(text)) => {
+                text.split(',').map(|item| Value::str(item.trim())).filter(Value::truthy).collect()
+            }
             Some(value) => vec![value],
         })
     }
@@ -113,10 +132,15 @@ impl<'a> Options<'a> {
         Ok(self.list(name)?.iter().map(ToString::to_string).collect())
     }
 
-    /// Returns the error for an invalid `value` of the option `name`; `what` completes the message, as in "is a number".
+    /// Returns the error for an invalid `value` of the option `name`; `what` completes the message,
+    /// as in "is a number".
     pub(super) fn wrong(&self, name: &str, what: &str, value: &Value) -> Box<Diagnostic> {
         let place = self.file.get(name).map_or_else(|| self.file.place(), Node::place);
-        Box::new(Diagnostic::input(format!("`{name}` {what}")).at(place).label(format!("this is {}", value.redacted())))
+        Box::new(
+            Diagnostic::input(format!("`{name}` {what}"))
+                .at(place)
+                .label(format!("this is {}", value.redacted())),
+        )
     }
 
     /// Passes a string through Jinja filters such as `upper | replace('-', '')`. The string is
@@ -171,13 +195,16 @@ impl<'a> Options<'a> {
             names if names.is_empty() => usual.iter().map(|name| (*name).to_owned()).collect(),
             names => names,
         };
-        let named = |name: String| Some((Value::from(format!("{prefix}{name}")), known.get(&name)?.clone()));
+        let named = |name: String| {
+            Some((Value::from(format!("{prefix}{name}")), known.get(&name)?.clone()))
+        };
         Ok(names.into_iter().filter_map(named).collect())
     }
 
     /// Converts a service failure to a diagnostic that points at the file's `plugin:` line.
     pub(super) fn failed(&self, failure: Failure) -> Box<Diagnostic> {
-        let error = Diagnostic::input(failure.summary).at(self.file.get("plugin").map_or_else(|| self.file.place(), Node::place));
+        let error = Diagnostic::input(failure.summary)
+            .at(self.file.get("plugin").map_or_else(|| self.file.place(), Node::place));
         let error = failure.notes.into_iter().fold(error, Diagnostic::note);
         Box::new(failure.hint.into_iter().fold(error, Diagnostic::hint))
     }

@@ -75,13 +75,15 @@ impl Inventory {
         };
         let parts = parts(pattern).unwrap_or_default();
         let warn = |part: &Part| {
-            let warning = Diagnostic::input(format!("no host or group matches `{}`", part.expression));
+            let warning =
+                Diagnostic::input(format!("no host or group matches `{}`", part.expression));
             warning.nearest(&part.expression, names())
         };
         parts.iter().filter(|p| unmatched(p)).map(warn).collect()
     }
 
-    /// Returns the hosts that one part of a pattern names by group, host name, glob or regular expression, with its slice applied.
+    /// Returns the hosts that one part of a pattern names by group, host name, glob or regular
+    /// expression, with its slice applied.
     fn matches(&self, part: &Part) -> Result<Vec<String>> {
         let expression = part.expression.as_str();
         let mut hosts: IndexSet<String> = IndexSet::new();
@@ -114,7 +116,12 @@ impl Slice {
         match self {
             Slice::At(index) => {
                 let index = if index < 0 { index + hosts.len() as i64 } else { index };
-                usize::try_from(index).ok().and_then(|i| hosts.get(i)).cloned().into_iter().collect()
+                usize::try_from(index)
+                    .ok()
+                    .and_then(|i| hosts.get(i))
+                    .cloned()
+                    .into_iter()
+                    .collect()
             }
             Slice::Range(from, to) => {
                 let end = to.map_or(hosts.len(), |t| t.saturating_add(1)).min(hosts.len());
@@ -133,7 +140,10 @@ fn matcher(expression: &str) -> Result<Option<Pattern>> {
     };
     match Pattern::at_start(&source, Flags::default()) {
         Ok(regex) => Ok(Some(regex)),
-        Err(e) => Err(Box::new(Diagnostic::input(format!("the host pattern `{expression}` is no valid expression")).note(e))),
+        Err(e) => Err(Box::new(
+            Diagnostic::input(format!("the host pattern `{expression}` is no valid expression"))
+                .note(e),
+        )),
     }
 }
 
@@ -153,8 +163,12 @@ fn glob(expression: &str) -> String {
             '?' => out.push('.'),
             '[' => match rest.char_indices().skip(1).find(|(_, c)| *c == ']') {
                 Some((end, _)) => {
-                    let (negated, set) = rest[..end].strip_prefix('!').map_or(("", &rest[..end]), |set| ("^", set));
-                    out.push_str(&format!("[{negated}{}]", set.replace('\\', r"\\").replace('[', r"\[").replace('^', r"\^")));
+                    let (negated, set) =
+                        rest[..end].strip_prefix('!').map_or(("", &rest[..end]), |set| ("^", set));
+                    out.push_str(&format!(
+                        "[{negated}{}]",
+                        set.replace('\\', r"\\").replace('[', r"\[").replace('^', r"\^")
+                    ));
                     rest = &rest[end + 1..];
                 }
                 None => out.push_str(r"\["),
@@ -172,10 +186,17 @@ fn parts(pattern: &str) -> Result<Vec<Part>> {
     for piece in split(pattern).into_iter().map(str::trim).filter(|p| !p.is_empty()) {
         match piece.strip_prefix('@') {
             Some(path) if std::path::Path::new(path).is_dir() => {
-                return Err(Box::new(Diagnostic::input(format!("`{piece}` names a directory: what stands after `@` must be a file"))));
+                return Err(Box::new(Diagnostic::input(format!(
+                    "`{piece}` names a directory: what stands after `@` must be a file"
+                ))));
             }
             Some(path) => {
-                for line in Source::read(path)?.text().lines().map(str::trim).filter(|l| !l.is_empty() && !l.starts_with('#')) {
+                for line in Source::read(path)?
+                    .text()
+                    .lines()
+                    .map(str::trim)
+                    .filter(|l| !l.is_empty() && !l.starts_with('#'))
+                {
                     for piece in split(line).into_iter().map(str::trim).filter(|p| !p.is_empty()) {
                         out.push(part(piece)?);
                     }
@@ -193,11 +214,14 @@ fn split(pattern: &str) -> Vec<&str> {
     let mut pieces = Vec::new();
     for piece in pattern.split(',') {
         let bare = piece.trim().trim_start_matches(['!', '&']);
-        let address = bare.parse::<std::net::Ipv6Addr>().is_ok() || (bare.starts_with('[') && host_names::split_port(bare).is_ok());
+        let address = bare.parse::<std::net::Ipv6Addr>().is_ok()
+            || (bare.starts_with('[') && host_names::split_port(bare).is_ok());
         if address || piece.trim_start().starts_with('@') {
             pieces.push(piece);
         } else {
-            pieces.extend(split_outside_brackets(piece, |c| c == ':' || c.is_whitespace() && !pattern.contains(',')));
+            pieces.extend(split_outside_brackets(piece, |c| {
+                c == ':' || c.is_whitespace() && !pattern.contains(',')
+            }));
         }
     }
     pieces
@@ -229,11 +253,16 @@ fn part(piece: &str) -> Result<Part> {
     };
     let rest = rest.trim();
     if let Some((name, from, to)) = old_range(rest).filter(|_| !rest.starts_with('~')) {
-        let error = Diagnostic::input(format!("`[{from}-{to}]` in a host pattern is not a range any more"));
-        return Err(Box::new(error.hint(format!("write `{name}[{from}:{to}]`; both ends are included"))));
+        let error =
+            Diagnostic::input(format!("`[{from}-{to}]` in a host pattern is not a range any more"));
+        return Err(Box::new(
+            error.hint(format!("write `{name}[{from}:{to}]`; both ends are included")),
+        ));
     }
     Ok(match slice(rest).filter(|_| !rest.starts_with('~')) {
-        Some((expression, slice)) => Part { how, expression: expression.to_owned(), slice: Some(slice) },
+        Some((expression, slice)) => {
+            Part { how, expression: expression.to_owned(), slice: Some(slice) }
+        }
         None => Part { how, expression: rest.to_owned(), slice: None },
     })
 }
@@ -250,7 +279,13 @@ fn old_range(text: &str) -> Option<(&str, &str, &str)> {
 /// Splits `name[1]`, `name[-1]`, `name[0:2]` or `name[1:]` into the name and the slice.
 fn slice(text: &str) -> Option<(&str, Slice)> {
     let (expression, inside) = text.strip_suffix(']')?.rsplit_once('[')?;
-    let digits = |t: &str| if t.is_empty() || !t.bytes().all(|b| b.is_ascii_digit()) { None } else { t.parse::<usize>().ok() };
+    let digits = |t: &str| {
+        if t.is_empty() || !t.bytes().all(|b| b.is_ascii_digit()) {
+            None
+        } else {
+            t.parse::<usize>().ok()
+        }
+    };
     if expression.is_empty() {
         return None;
     }
@@ -258,6 +293,8 @@ fn slice(text: &str) -> Option<(&str, Slice)> {
         let to = if to.is_empty() { None } else { Some(digits(to)?) };
         return Some((expression, Slice::Range(digits(from)?, to)));
     }
-    let index = inside.strip_prefix('-').map_or_else(|| digits(inside).map(|i| i as i64), |d| digits(d).map(|i| -(i as i64)));
+    let index = inside
+        .strip_prefix('-')
+        .map_or_else(|| digits(inside).map(|i| i as i64), |d| digits(d).map(|i| -(i as i64)));
     Some((expression, Slice::At(index?)))
 }

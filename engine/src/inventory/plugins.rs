@@ -19,7 +19,9 @@ use super::builder::InventoryBuilder;
 use super::formats::constructed;
 use super::options::Options;
 use super::{Var, host_names};
-use clouds::{aws_ec2, aws_rds, azure_rm, digitalocean, gcp_compute, hcloud, linode, openstack, vultr};
+use clouds::{
+    aws_ec2, aws_rds, azure_rm, digitalocean, gcp_compute, hcloud, linode, openstack, vultr,
+};
 use host::files::content::large_content::LargeContent;
 use host::{Blobs, Host};
 use indexmap::IndexMap;
@@ -113,40 +115,66 @@ impl Blobs for NoContent {
     }
 }
 
-/// Returns a module host for the controller, without file content, for module code that only queries services.
+/// Returns a module host for the controller, without file content, for module code that only
+/// queries services.
 fn asking_host() -> Host {
     Host::new(Box::new(NoContent))
 }
 
 /// Returns the value at a dotted path such as `metadata.name`, or `None` if it is missing or null.
 fn at(value: &Value, way: &str) -> Option<Value> {
-    way.split('.').try_fold(value.clone(), |at, name| at.get(name).cloned()).filter(|value| !matches!(value, Value::Null))
+    way.split('.')
+        .try_fold(value.clone(), |at, name| at.get(name).cloned())
+        .filter(|value| !matches!(value, Value::Null))
 }
 
 /// Runs the built-in inventory plugin `named` and adds its hosts. Returns `None` if there is no
 /// such plugin, or if the file uses an option that an installed ansible-core must handle.
 pub(super) fn read(config: &Node, named: &str, draft: &mut InventoryBuilder) -> Option<Result<()>> {
-    let plugin = ALL.into_iter().find(|p| p.name == named || p.earlier.contains(&named) || crate::playbook::short_name(p.name) == named)?;
-    let asks = |name: &&&str| config.get(name).is_some_and(|value| value.raw().truthy() && value.as_str() != Some("false"));
+    let plugin = ALL.into_iter().find(|p| {
+        p.name == named
+            || p.earlier.contains(&named)
+            || crate::playbook::short_name(p.name) == named
+    })?;
+    let asks = |name: &&&str| {
+        config
+            .get(name)
+            .is_some_and(|value| value.raw().truthy() && value.as_str() != Some("false"))
+    };
     match plugin.beyond.iter().find(asks) {
         None => Some(run_plugin(plugin, config, draft)),
         Some(_) if crate::playbook::library::installed().is_some() => None,
         Some(name) => {
             let place = config.get(name).map_or_else(|| config.place(), Node::place);
-            let error = Diagnostic::input(format!("`{name}` needs the original plugin `{}`", plugin.name)).at(place);
-            Some(Err(Box::new(error.hint("leave it out, or install ansible-core with that collection beside this program"))))
+            let error =
+                Diagnostic::input(format!("`{name}` needs the original plugin `{}`", plugin.name))
+                    .at(place);
+            Some(Err(Box::new(error.hint(
+                "leave it out, or install ansible-core with that collection beside this program",
+            ))))
         }
     }
 }
 
-/// Queries a plugin's service or cache, adds the hosts and groups to `draft`, and applies `compose`, `groups` and `keyed_groups`.
+/// Queries a plugin's service or cache, adds the hosts and groups to `draft`, and applies
+/// `compose`, `groups` and `keyed_groups`.
 fn run_plugin(plugin: &Plugin, config: &Node, draft: &mut InventoryBuilder) -> Result<()> {
     let file = config.place().source.path();
     let stem = file.file_stem().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
     if !plugin.endings.is_empty() && !plugin.endings.iter().any(|ending| stem.ends_with(ending)) {
-        let names: Vec<String> = plugin.endings.iter().flat_map(|end| [format!("`{end}.yml`"), format!("`{end}.yaml`")]).collect();
-        let error = Diagnostic::input(format!("the plugin `{}` does not read a file of this name", plugin.name)).at(config.place());
-        return Err(Box::new(error.hint(format!("the name has to end with {}", names.join(" or ")))));
+        let names: Vec<String> = plugin
+            .endings
+            .iter()
+            .flat_map(|end| [format!("`{end}.yml`"), format!("`{end}.yaml`")])
+            .collect();
+        let error = Diagnostic::input(format!(
+            "the plugin `{}` does not read a file of this name",
+            plugin.name
+        ))
+        .at(config.place());
+        return Err(Box::new(
+            error.hint(format!("the name has to end with {}", names.join(" or "))),
+        ));
     }
     let reading = draft.reading.clone();
     let options = Options::new(config, &reading);
@@ -156,7 +184,9 @@ fn run_plugin(plugin: &Plugin, config: &Node, draft: &mut InventoryBuilder) -> R
     for FoundGroup { name, children, vars } in groups {
         draft.group(&name);
         children.iter().for_each(|child| draft.child(&name, child, config.place()));
-        vars.iter().for_each(|(variable, value)| draft.group_var(&name, &variable.to_string(), Var::Data(value.clone())));
+        vars.iter().for_each(|(variable, value)| {
+            draft.group_var(&name, &variable.to_string(), Var::Data(value.clone()))
+        });
     }
     let mut hosts = IndexMap::new();
     if let Some(group) = plugin.group {
@@ -166,7 +196,10 @@ fn run_plugin(plugin: &Plugin, config: &Node, draft: &mut InventoryBuilder) -> R
         let facts = Arc::new(facts);
         for name in names {
             if let Some(why) = host_names::refusal(&name) {
-                draft.warn(Diagnostic::input(format!("`{}` is left out: {why}", name.escape_debug())).at(config.place()));
+                draft.warn(
+                    Diagnostic::input(format!("`{}` is left out: {why}", name.escape_debug()))
+                        .at(config.place()),
+                );
                 continue;
             }
             draft.host(&name, plugin.group.unwrap_or("ungrouped"));

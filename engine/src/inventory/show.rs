@@ -32,8 +32,8 @@ fn shown(var: &Var) -> Value {
     }
 }
 
-/// Converts a node into a value for display, unrendered: with `__ansible_vault` and `__ansible_unsafe` wrappers, and with values from
-/// encrypted files marked as secret.
+/// Converts a node into a value for display, unrendered: with `__ansible_vault` and
+/// `__ansible_unsafe` wrappers, and with values from encrypted files marked as secret.
 fn written(node: &Node) -> Value {
     match node.data() {
         Data::Vault(text) => Value::map([("__ansible_vault", Value::Str(text.clone()))]),
@@ -42,7 +42,11 @@ fn written(node: &Node) -> Value {
             _ => written(inner),
         },
         Data::List(items) => Value::list(items.iter().map(written)),
-        Data::Map(pairs) => pairs.iter().map(|(key, value)| (key.raw(), written(value))).collect::<protocol::value::Map>().into(),
+        Data::Map(pairs) => pairs
+            .iter()
+            .map(|(key, value)| (key.raw(), written(value)))
+            .collect::<protocol::value::Map>()
+            .into(),
         Data::Null | Data::Bool(_) => node.raw(),
         _ if node.place().source.is_secret() => node.raw().into_secret(),
         _ => node.raw(),
@@ -50,15 +54,21 @@ fn written(node: &Node) -> Value {
 }
 
 impl Inventory {
-    /// Returns this inventory with a playbook's `group_vars/` and `host_vars/` attached, so that its output includes them.
+    /// Returns this inventory with a playbook's `group_vars/` and `host_vars/` attached, so that
+    /// its output includes them.
     #[must_use]
     pub fn beside(self, playbook_vars: PlaybookVars) -> Inventory {
         Inventory { beside: Arc::new(playbook_vars), ..self }
     }
 
-    /// Returns a group's own variables for display, merged from the inventory and all `group_vars/`.
+    /// Returns a group's own variables for display, merged from the inventory and all
+    /// `group_vars/`.
     fn shown_of_group(&self, name: &str, group: &Group) -> Value {
-        merged([&*group.vars, &*group.files].into_iter().chain(self.beside.groups.get(name).map(AsRef::as_ref)))
+        merged(
+            [&*group.vars, &*group.files]
+                .into_iter()
+                .chain(self.beside.groups.get(name).map(AsRef::as_ref)),
+        )
     }
 
     /// Returns the hosts, groups and unrendered variables in the `--list` format of inventory
@@ -124,8 +134,17 @@ impl Inventory {
             body.insert("children", Value::map(children));
         }
         let mut hosts = BTreeMap::new();
-        for host in group.hosts.iter().filter(|h| name != "all" && view.shows(h)).collect::<std::collections::BTreeSet<_>>() {
-            let vars = if seen.insert(host.clone()) { self.shown_of_host(host, view) } else { protocol::value::Map::default().into() };
+        for host in group
+            .hosts
+            .iter()
+            .filter(|h| name != "all" && view.shows(h))
+            .collect::<std::collections::BTreeSet<_>>()
+        {
+            let vars = if seen.insert(host.clone()) {
+                self.shown_of_host(host, view)
+            } else {
+                protocol::value::Map::default().into()
+            };
             hosts.insert(host.clone(), vars);
         }
         if !hosts.is_empty() {
@@ -142,7 +161,11 @@ impl Inventory {
     /// merged with those of its groups.
     fn shown_of_host(&self, host: &str, view: &View) -> Value {
         match self.hosts.get(host) {
-            Some(own) if view.export => merged([&*own.vars, &*own.files].into_iter().chain(self.beside.hosts.get(host).map(AsRef::as_ref))),
+            Some(own) if view.export => merged(
+                [&*own.vars, &*own.files]
+                    .into_iter()
+                    .chain(self.beside.hosts.get(host).map(AsRef::as_ref)),
+            ),
             _ => self.raw_variables(host, None),
         }
     }

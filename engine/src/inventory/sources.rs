@@ -41,9 +41,13 @@ pub(super) fn read(sources: &[String], reading: &Reading) -> Result<Inventory, V
     }
     if read == 0 && reading.lenient {
         if reading.needs_one && !sources.is_empty() {
-            return Err(vec![Diagnostic::input("No inventory was parsed, please check your configuration and options.")]);
+            return Err(vec![Diagnostic::input(
+                "No inventory was parsed, please check your configuration and options.",
+            )]);
         }
-        draft.warn(Diagnostic::input("No inventory was parsed, only implicit localhost is available"));
+        draft.warn(Diagnostic::input(
+            "No inventory was parsed, only implicit localhost is available",
+        ));
     }
     draft.settle();
     for written in sources.iter().filter(|s| !is_list(s)) {
@@ -59,14 +63,19 @@ fn skip_source(written: &str, before: Inventory, draft: &mut InventoryBuilder) {
     for error in std::mem::take(&mut draft.errors) {
         let words = error.label.as_ref().map_or_else(String::new, |label| format!(": {label}"));
         let place = error.place.as_ref().map_or_else(String::new, |place| format!(" ({place})"));
-        draft.warn(Diagnostic::input(format!("Failed to parse inventory {written}: {}{words}{place}", error.summary)));
+        draft.warn(Diagnostic::input(format!(
+            "Failed to parse inventory {written}: {}{words}{place}",
+            error.summary
+        )));
     }
     draft.warn(Diagnostic::input(format!("Unable to parse {written} as an inventory source")));
 }
 
 /// Returns the directory that contains a source's `group_vars/` and `host_vars/`.
 pub(super) fn folder_of(path: &Path) -> PathBuf {
-    let parent = || path.parent().filter(|p| !p.as_os_str().is_empty()).unwrap_or(Path::new(".")).to_path_buf();
+    let parent = || {
+        path.parent().filter(|p| !p.as_os_str().is_empty()).unwrap_or(Path::new(".")).to_path_buf()
+    };
     if path.is_dir() { path.to_path_buf() } else { parent() }
 }
 
@@ -92,8 +101,14 @@ fn source(written: &str, draft: &mut InventoryBuilder) {
     if path.is_dir() {
         folder(&path, draft, 0);
     } else if let Err(error) = file(&path, draft) {
-        let listed = !path.exists() && !written.contains('/') && !matches!(ending(&path).as_str(), "yml" | "yaml" | "json" | "ini");
-        draft.errors.push(if listed { error.hint(format!("for a list of hosts, end it with a comma: `-i {written},`")) } else { *error });
+        let listed = !path.exists()
+            && !written.contains('/')
+            && !matches!(ending(&path).as_str(), "yml" | "yaml" | "json" | "ini");
+        draft.errors.push(if listed {
+            error.hint(format!("for a list of hosts, end it with a comma: `-i {written},`"))
+        } else {
+            *error
+        });
     }
     draft.source = None;
 }
@@ -110,7 +125,11 @@ fn folder(path: &Path, draft: &mut InventoryBuilder, depth: usize) {
     }
     let names = match files::entries(path) {
         Ok(names) if depth < DEPTH_LIMIT => names,
-        Ok(_) => return draft.errors.push(Diagnostic::input(format!("folders nest too deep at `{}`", path.display()))),
+        Ok(_) => {
+            return draft
+                .errors
+                .push(Diagnostic::input(format!("folders nest too deep at `{}`", path.display())));
+        }
         Err(error) => return draft.errors.push(*error),
     };
     for name in names {
@@ -133,7 +152,9 @@ fn folder(path: &Path, draft: &mut InventoryBuilder, depth: usize) {
         // for files that look like inventories.
         if !matches!(ending(&inner).as_str(), "" | "yml" | "yaml" | "json" | "ini") {
             let excused = draft.errors.split_off(errors);
-            draft.inventory.warnings.extend(excused.into_iter().map(|e| e.note(format!("`{}` is skipped", inner.display()))));
+            draft.inventory.warnings.extend(
+                excused.into_iter().map(|e| e.note(format!("`{}` is skipped", inner.display()))),
+            );
         }
     }
 }
@@ -144,7 +165,9 @@ fn is_ignored(name: &str, reading: &Reading) -> bool {
         Some(endings) => endings.iter().any(|ending| name.ends_with(ending)),
         None => DEFAULT_IGNORED_SUFFIXES.iter().any(|ending| name.ends_with(ending)),
     };
-    let fits = |pattern: &String| Pattern::new(pattern, Flags::default()).is_ok_and(|pattern| pattern.found(name));
+    let fits = |pattern: &String| {
+        Pattern::new(pattern, Flags::default()).is_ok_and(|pattern| pattern.found(name))
+    };
     by_ending || reading.ignored_names.iter().any(fits)
 }
 
@@ -163,10 +186,15 @@ fn file(path: &Path, draft: &mut InventoryBuilder) -> Result<()> {
             draft.may_run(&["script", "ansible.builtin.script"], path)?;
             return script::read(path, draft);
         }
-        FileKind::Unstarted if !matches!(ending(path).as_str(), "yml" | "yaml" | "json" | "ini") => {
+        FileKind::Unstarted
+            if !matches!(ending(path).as_str(), "yml" | "yaml" | "json" | "ini") =>
+        {
             return Err(Box::new(
-                Diagnostic::input(format!("`{}` looks like an inventory script but is not executable", path.display()))
-                    .hint(format!("make it so: chmod +x {}", path.display())),
+                Diagnostic::input(format!(
+                    "`{}` looks like an inventory script but is not executable",
+                    path.display()
+                ))
+                .hint(format!("make it so: chmod +x {}", path.display())),
             ));
         }
         _ => {}
@@ -189,14 +217,21 @@ fn text(source: &Source, draft: &mut InventoryBuilder) -> Result<()> {
     let not_yaml = match language::yaml::parse(source) {
         Ok(documents) => match documents.nodes.first() {
             None => return Ok(()),
-            Some(root) if root.as_map().is_some() || (root.is_null() && documents.nodes.len() == 1) => {
+            Some(root)
+                if root.as_map().is_some() || (root.is_null() && documents.nodes.len() == 1) =>
+            {
                 draft.inventory.warnings.extend(documents.warnings);
                 yaml::read(root, draft);
                 return Ok(());
             }
             Some(root) => {
-                let error = Diagnostic::input("an inventory in YAML must be a dictionary of groups").at(root.place());
-                Box::new(error.label(format!("this is {}", language::diagnostic::with_article(root.type_name()))))
+                let error =
+                    Diagnostic::input("an inventory in YAML must be a dictionary of groups")
+                        .at(root.place());
+                Box::new(error.label(format!(
+                    "this is {}",
+                    language::diagnostic::with_article(root.type_name())
+                )))
             }
         },
         Err(error) => error,
@@ -230,7 +265,9 @@ enum FileKind {
 /// program or text.
 fn file_kind(path: &Path) -> FileKind {
     // Only probe regular files: reading from a pipe would consume its first bytes.
-    let Some(meta) = fs::metadata(path).ok().filter(fs::Metadata::is_file) else { return FileKind::Text };
+    let Some(meta) = fs::metadata(path).ok().filter(fs::Metadata::is_file) else {
+        return FileKind::Text;
+    };
     let mut start = [0; 4];
     let read = fs::File::open(path).and_then(|mut f| f.read(&mut start)).unwrap_or(0);
     let program = start[..read].starts_with(b"#!") || start[..read] == *b"\x7fELF";

@@ -23,19 +23,22 @@ fn folder(files: &[(&str, &str)]) -> TempDir {
 }
 
 fn read_at(folder: &TempDir, names: &[&str]) -> Result<Inventory, Vec<Diagnostic>> {
-    let sources: Vec<String> = names.iter().map(|n| folder.path().join(n).display().to_string()).collect();
+    let sources: Vec<String> =
+        names.iter().map(|n| folder.path().join(n).display().to_string()).collect();
     Inventory::read(&sources)
 }
 
 fn one(name: &str, text: &str) -> Inventory {
     let folder = folder(&[(name, text)]);
-    read_at(&folder, &[name]).unwrap_or_else(|e| panic!("{}", language::diagnostic::render_all(&e, false)))
+    read_at(&folder, &[name])
+        .unwrap_or_else(|e| panic!("{}", language::diagnostic::render_all(&e, false)))
 }
 
 fn failure(name: &str, text: &str) -> String {
     let folder = folder(&[(name, text)]);
     let errors = read_at(&folder, &[name]).expect_err(text);
-    language::diagnostic::render_all(&errors, false).replace(&format!("{}/", folder.path().display()), "")
+    language::diagnostic::render_all(&errors, false)
+        .replace(&format!("{}/", folder.path().display()), "")
 }
 
 fn vars(inventory: &Inventory, host: &str) -> Json {
@@ -49,8 +52,14 @@ fn toml_is_read_as_yaml_is() {
     let inventory = one("x.toml", text);
     assert_eq!(vars(&inventory, "host2")["port"], 222);
     let tomcat = vars(&inventory, "tomcat1");
-    assert_eq!((&tomcat["mask"], &tomcat["pi"], &tomcat["has_java"]), (&255.into(), &3.25.into(), &false.into()));
-    assert_eq!((&tomcat["l"], &tomcat["name"]), (&serde_json::json!([1, "a"]), &"{{ 1 + 1 }}".into()));
+    assert_eq!(
+        (&tomcat["mask"], &tomcat["pi"], &tomcat["has_java"]),
+        (&255.into(), &3.25.into(), &false.into())
+    );
+    assert_eq!(
+        (&tomcat["l"], &tomcat["name"]),
+        (&serde_json::json!([1, "a"]), &"{{ 1 + 1 }}".into())
+    );
     assert_eq!(vars(&inventory, "jenkins2")["has_java"], true);
 }
 
@@ -124,7 +133,11 @@ all:
       |--2001:db8::1
       |--2001:db8::2
     ");
-    assert!(inventory.to_graph("all", false, &View::default()).starts_with("@all:\n  |--@ungrouped:\n  |  |--u1\n  |  |--z1\n"));
+    assert!(
+        inventory
+            .to_graph("all", false, &View::default())
+            .starts_with("@all:\n  |--@ungrouped:\n  |  |--u1\n  |  |--z1\n")
+    );
     assert_eq!(inventory.groups_of("f1"), ["db", "front", "web"]);
     assert_eq!(inventory.groups_of("z1"), ["ungrouped"]);
     assert_eq!(inventory.hosts_of("web"), ["w1", "2001:db8::1", "2001:db8::2", "f1"]);
@@ -177,12 +190,18 @@ zz=all
         json!({"a": 1, "b": "x y", "c": "quoted", "d": true, "e": [1, 2], "f": "some # not comment", "g": "", "h": "0755",
             "http_port": 80, "i": "x", "n": "it's", "q": "a b", "t": "{{foo}}", "u": {"a": [1]}, "w": [1, 2], "zz": "all"})
     );
-    assert_eq!(hostvars["top2"], json!({"ansible_host": "10.0.0.1", "ansible_port": 2222, "zz": "all"}));
+    assert_eq!(
+        hostvars["top2"],
+        json!({"ansible_host": "10.0.0.1", "ansible_port": 2222, "zz": "all"})
+    );
     assert_eq!(hostvars["2001:db8::1"], json!({"ansible_port": 99, "zz": "all"}));
     assert_eq!(list["all"], json!({"children": ["ungrouped", "prod"]}));
     assert_eq!(list["prod"], json!({"children": ["web", "db"]}));
     assert_eq!(list["web"], json!({"hosts": ["w1", "w2", "top1"]}));
-    assert_eq!(list["ungrouped"], json!({"hosts": ["top2", "2001:db8::1", "n1", "n4", "n7", "n10"]}));
+    assert_eq!(
+        list["ungrouped"],
+        json!({"hosts": ["top2", "2001:db8::1", "n1", "n4", "n7", "n10"]})
+    );
     assert_eq!(inventory.groups["db"].priority, 5);
 }
 
@@ -221,7 +240,11 @@ fn folders_are_read_in_order_without_what_is_no_inventory() {
     assert_eq!(inventory.hosts_of("all"), ["c1", "j1", "a1", "b1", "sub1"]);
     assert_eq!(inventory.hosts_of("ungrouped"), ["a1", "b1", "sub1", "c1", "j1"]);
     assert_eq!(vars(&inventory, "b1"), json!({"g": 1, "x": 1}));
-    assert!(inventory.warnings[0].notes.last().unwrap().ends_with("20.pem` is skipped"), "{:?}", inventory.warnings);
+    assert!(
+        inventory.warnings[0].notes.last().unwrap().ends_with("20.pem` is skipped"),
+        "{:?}",
+        inventory.warnings
+    );
 }
 
 #[test]
@@ -251,17 +274,28 @@ fn variables_are_layered() {
     ];
     let folder = folder(&files);
     let mut inventory = read_at(&folder, &["one/hosts", "two/hosts"]).unwrap();
-    let expected =
-        json!({"k": "hostfile", "n": "two", "n2": "p", "o1": "webinline", "o2": "allfile", "o3": "allfile", "wd": "a", "x": "sub"});
+    let expected = json!({"k": "hostfile", "n": "two", "n2": "p", "o1": "webinline", "o2": "allfile", "o3": "allfile", "wd": "a", "x": "sub"});
     assert_eq!(vars(&inventory, "h1"), expected);
-    assert_eq!(vars(&inventory, "h2"), json!({"k": "allfile", "n": "two", "n2": "p", "o1": "allinline", "o2": "allfile", "o3": "allfile"}));
-    assert_eq!(vars(&inventory, "h3"), json!({"k": "allfile", "o1": "allinline", "o2": "allfile", "o3": "allfile"}));
+    assert_eq!(
+        vars(&inventory, "h2"),
+        json!({"k": "allfile", "n": "two", "n2": "p", "o1": "allinline", "o2": "allfile", "o3": "allfile"})
+    );
+    assert_eq!(
+        vars(&inventory, "h3"),
+        json!({"k": "allfile", "o1": "allinline", "o2": "allfile", "o3": "allfile"})
+    );
     let local = vars(&inventory, "localhost");
-    assert_eq!((&local["ansible_connection"], &local["here"], &local["o1"]), (&json!("local"), &json!(true), &json!("allinline")));
+    assert_eq!(
+        (&local["ansible_connection"], &local["here"], &local["o1"]),
+        (&json!("local"), &json!(true), &json!("allinline"))
+    );
 
     let beside = PlaybookVars::read(&folder.path().join("play"), &Default::default()).unwrap();
     let both = inventory.raw_variables("h1", Some(&beside)).to_json();
-    assert_eq!((&both["k"], &both["n"], &both["o1"]), (&json!("playhost"), &json!("playdb"), &json!("playall")));
+    assert_eq!(
+        (&both["k"], &both["n"], &both["o1"]),
+        (&json!("playhost"), &json!("playdb"), &json!("playall"))
+    );
     assert!(PlaybookVars::read(folder.path(), &Default::default()).unwrap().groups.is_empty());
 
     inventory.add_to_group("h2", "late", &[]);
@@ -276,7 +310,10 @@ fn depth_then_priority_then_name_decide_among_groups() {
          p2: {hosts: {a: }, vars: {v: p2}}\n    p0: {children: {deep: {hosts: {a: }, vars: {v: deep}}}}\n    \
          p9: {hosts: {b: }, vars: {v: p9, ansible_group_priority: '3'}}\n    p8: {hosts: {b: }, vars: {v: p8, ansible_group_priority: 3}}\n",
     );
-    assert_eq!((vars(&inventory, "a"), vars(&inventory, "b")), (json!({"v": "deep"}), json!({"v": "p9"})));
+    assert_eq!(
+        (vars(&inventory, "a"), vars(&inventory, "b")),
+        (json!({"v": "deep"}), json!({"v": "p9"}))
+    );
 }
 
 #[test]
@@ -287,11 +324,17 @@ fn scripts_are_run() {
     assert_eq!(inventory.hosts_of("prod"), ["a1", "a2", "b1"]);
     assert_eq!(vars(&inventory, "a1"), json!({"q": "{{ x }}", "x": 1}));
     assert_eq!(vars(&inventory, "lone"), json!({"v": 1}));
-    assert!(matches!(&inventory.hosts["a1"].vars["q"], Var::Data(_)), "what a script prints is data");
+    assert!(
+        matches!(&inventory.hosts["a1"].vars["q"], Var::Data(_)),
+        "what a script prints is data"
+    );
     let old = "#!/bin/sh\nif [ \"$1\" = --list ]; then echo '{\"web\":[\"a1\"],\"all\":{\"hosts\":[\"c1\"],\"vars\":{\"k\":1}}}'; \
         else echo \"{\\\"me\\\": \\\"$2\\\"}\"; fi\n";
     let inventory = one("s2", old);
-    assert_eq!((vars(&inventory, "a1"), vars(&inventory, "c1")), (json!({"k": 1, "me": "a1"}), json!({"k": 1, "me": "c1"})));
+    assert_eq!(
+        (vars(&inventory, "a1"), vars(&inventory, "c1")),
+        (json!({"k": 1, "me": "a1"}), json!({"k": 1, "me": "c1"}))
+    );
     insta::assert_snapshot!(failure("s3", "#!/bin/sh\necho oops >&2\nexit 3\n").replace("s3 --list", "S"), @r"
     error: the inventory script failed: `S`
       --> s3
@@ -300,7 +343,10 @@ fn scripts_are_run() {
     ");
     assert!(failure("s4", "#!/bin/sh\necho not json\n").contains("printed no JSON"));
     assert!(failure("s5", "#!/no/such/interpreter\n").contains("cannot be run"));
-    assert!(failure("s6", "#!/bin/sh\necho '{\"web\": [\"-oProxyCommand=x\"]}'\n").contains("cannot start with `-`"));
+    assert!(
+        failure("s6", "#!/bin/sh\necho '{\"web\": [\"-oProxyCommand=x\"]}'\n")
+            .contains("cannot start with `-`")
+    );
     let folder = folder(&[("s7", "#!/bin/sh\n")]);
     fs::set_permissions(folder.path().join("s7"), fs::Permissions::from_mode(0o644)).unwrap();
     assert!(read_at(&folder, &["s7"]).unwrap_err()[0].hints[0].starts_with("make it so: chmod +x"));
@@ -312,28 +358,72 @@ fn lists_of_hosts() {
     assert_eq!(read("h1,").hosts_of("ungrouped"), ["h1"]);
     let inventory = read("h1:22,[::1]:33, h2");
     assert_eq!(inventory.hosts_of("all"), ["h1", "::1", "h2"]);
-    assert_eq!((vars(&inventory, "h1"), vars(&inventory, "::1")), (json!({"ansible_port": 22}), json!({"ansible_port": 33})));
+    assert_eq!(
+        (vars(&inventory, "h1"), vars(&inventory, "::1")),
+        (json!({"ansible_port": 22}), json!({"ansible_port": 33}))
+    );
     assert!(Inventory::read(&["h1,-oProxyCommand=x".to_owned()]).is_err());
-    assert!(Inventory::read(&["no-such-file".to_owned()]).unwrap_err()[0].hints.last().unwrap().contains("-i no-such-file,"));
+    assert!(
+        Inventory::read(&["no-such-file".to_owned()]).unwrap_err()[0]
+            .hints
+            .last()
+            .unwrap()
+            .contains("-i no-such-file,")
+    );
     assert!(Inventory::read(&[]).unwrap().hosts.is_empty());
 }
 
 #[test]
 fn mistakes_are_shown_with_their_place() {
     let table = [
-        ("x.yml", "web: {hosts: [a, b]}", "`hosts` of group `web` must be a dictionary", "x.yml:1:14"),
-        ("x.yml", "web: {hosts: {a: [1]}}", "variables of a host must be a dictionary", "x.yml:1:18"),
+        (
+            "x.yml",
+            "web: {hosts: [a, b]}",
+            "`hosts` of group `web` must be a dictionary",
+            "x.yml:1:14",
+        ),
+        (
+            "x.yml",
+            "web: {hosts: {a: [1]}}",
+            "variables of a host must be a dictionary",
+            "x.yml:1:18",
+        ),
         ("x.yml", "web: {hosts: {-oProxyCommand=x: }}", "is not a host", "x.yml:1:15"),
-        ("x.yml", "web: {hosts: {a: {ansible_host: -oX}}}", "`ansible_host` cannot start with `-`", "x.yml:1:33"),
-        ("x.yml", "a: {children: {b: {children: {a: }}}}", "group `b` would contain itself", "x.yml:1:16"),
-        ("x.yml", "a: {vars: {ansible_group_priority: high}}", "must be a whole number", "x.yml:1:36"),
-        ("x.yml", "plugin: vmware_vm", "the inventory plugin `vmware_vm` is not supported", "x.yml:1:1"),
+        (
+            "x.yml",
+            "web: {hosts: {a: {ansible_host: -oX}}}",
+            "`ansible_host` cannot start with `-`",
+            "x.yml:1:33",
+        ),
+        (
+            "x.yml",
+            "a: {children: {b: {children: {a: }}}}",
+            "group `b` would contain itself",
+            "x.yml:1:16",
+        ),
+        (
+            "x.yml",
+            "a: {vars: {ansible_group_priority: high}}",
+            "must be a whole number",
+            "x.yml:1:36",
+        ),
+        (
+            "x.yml",
+            "plugin: vmware_vm",
+            "the inventory plugin `vmware_vm` is not supported",
+            "x.yml:1:1",
+        ),
         ("x.yml", "all:\n  hosts:\n   a: {{ x }}\n", "must be quoted", "x.yml:3:7"),
         ("x", "all:\n  hosts:\n\ta:\n", "a value cannot start with this character", "x:3:1"),
         ("x", "[web]\nh1 a=1 b\n", "expected `name=value`", "x:2:8"),
         ("x", "[web]\nh1 a='1\n", "cannot read this host line", "x:2:1"),
         ("x", "h1\n[web:vars]\na\n[web]", "expected `name=value`", "x:3:1"),
-        ("x", "[web]\n[wbe:vars]\na=1\n", "variables for the group `wbe`, which is not declared", "x:2:1"),
+        (
+            "x",
+            "[web]\n[wbe:vars]\na=1\n",
+            "variables for the group `wbe`, which is not declared",
+            "x:2:1",
+        ),
         ("x", "[p:children]\nweb\n", "children: the group `web`, which is not declared", "x:2:1"),
         ("x", "[p:childrn]\nweb\n", "did you mean `children`?", "x:1:1"),
         ("x", "[a:children]\nb\n[b:children]\na\n", "would contain itself", "x:4:1"),
@@ -346,12 +436,26 @@ fn mistakes_are_shown_with_their_place() {
         let shown = failure(name, text);
         assert!(shown.contains(summary) && shown.contains(place), "{text}\n{shown}");
     }
-    let inventory = one("w.yml", "web: {host: {a: }}\ndb: [a]\nx: {hosts: {x: , y: 1x }}\n".replace(", y: 1x", "").as_str());
-    let shown: Vec<(&str, &[String])> = inventory.warnings.iter().map(|w| (w.summary.as_str(), w.hints.as_slice())).collect();
-    assert_eq!(shown[0], ("skipping unknown key `host` in group `web`", ["did you mean `hosts`?".to_owned()].as_slice()));
+    let inventory = one(
+        "w.yml",
+        "web: {host: {a: }}\ndb: [a]\nx: {hosts: {x: , y: 1x }}\n".replace(", y: 1x", "").as_str(),
+    );
+    let shown: Vec<(&str, &[String])> =
+        inventory.warnings.iter().map(|w| (w.summary.as_str(), w.hints.as_slice())).collect();
+    assert_eq!(
+        shown[0],
+        (
+            "skipping unknown key `host` in group `web`",
+            ["did you mean `hosts`?".to_owned()].as_slice()
+        )
+    );
     assert_eq!(shown[1].0, "skipping `db`: a group must be a dictionary");
     assert_eq!(shown[2].0, "`x` names both a host and a group");
-    let folder = folder(&[("hosts", "[web]\nh1"), ("group_vars/web.yml", "- a"), ("host_vars/h1", "$ANSIBLE_VAULT;1.1;AES256\n31")]);
+    let folder = folder(&[
+        ("hosts", "[web]\nh1"),
+        ("group_vars/web.yml", "- a"),
+        ("host_vars/h1", "$ANSIBLE_VAULT;1.1;AES256\n31"),
+    ]);
     assert_eq!(read_at(&folder, &["hosts"]).unwrap_err().len(), 2);
 }
 
@@ -417,12 +521,25 @@ fn patterns_select_as_in_ansible() {
         assert_eq!(selected, expected, "{pattern}");
     }
     assert!(inventory.select("~(").is_err());
-    assert_eq!(inventory.select("h[1-2]").unwrap_err().hints, ["write `h[1:2]`; both ends are included"]);
+    assert_eq!(
+        inventory.select("h[1-2]").unwrap_err().hints,
+        ["write `h[1:2]`; both ends are included"]
+    );
     let warnings = inventory.warnings_for("h11:!nope:g1[99]:G5:localhost");
-    let shown: Vec<String> = warnings.iter().map(|w| format!("{} {:?}", w.summary, w.hints)).collect();
-    assert_eq!(shown, ["no host or group matches `h11` [\"did you mean `h1`?\"]", "no host or group matches `nope` []"]);
+    let shown: Vec<String> =
+        warnings.iter().map(|w| format!("{} {:?}", w.summary, w.hints)).collect();
+    assert_eq!(
+        shown,
+        [
+            "no host or group matches `h11` [\"did you mean `h1`?\"]",
+            "no host or group matches `nope` []"
+        ]
+    );
     let folder = folder(&[("limit", "h1\n# not h2\n\nG5:!h1\n"), ("local", "localhost x=1")]);
-    assert_eq!(inventory.select(&format!("@{}", folder.path().join("limit").display())).unwrap(), ["h10"]);
+    assert_eq!(
+        inventory.select(&format!("@{}", folder.path().join("limit").display())).unwrap(),
+        ["h10"]
+    );
     let local = read_at(&folder, &["local"]).unwrap();
     assert_eq!(local.select("127.0.0.1").unwrap(), ["localhost"]);
     assert_eq!(vars(&local, "localhost"), json!({"x": 1}));
@@ -496,7 +613,14 @@ fn dictionaries_of_several_sources_are_one() {
             path.display().to_string()
         })
         .collect();
-    let merged = Inventory::read_with(&sources, &Reading { merge: true, ..Reading::default() }).unwrap();
-    assert_eq!(vars(&merged, "h"), serde_json::json!({"d": {"a": 1, "b": 2, "deep": {"x": 1, "y": 2}}}));
-    assert_eq!(vars(&Inventory::read(&sources).unwrap(), "h"), serde_json::json!({"d": {"b": 2, "deep": {"y": 2}}}));
+    let merged =
+        Inventory::read_with(&sources, &Reading { merge: true, ..Reading::default() }).unwrap();
+    assert_eq!(
+        vars(&merged, "h"),
+        serde_json::json!({"d": {"a": 1, "b": 2, "deep": {"x": 1, "y": 2}}})
+    );
+    assert_eq!(
+        vars(&Inventory::read(&sources).unwrap(), "h"),
+        serde_json::json!({"d": {"b": 2, "deep": {"y": 2}}})
+    );
 }

@@ -1,7 +1,7 @@
 //! Errors in `group_vars/` and `host_vars/`, deferred until a host needs the file.
 //!
-//! A run on staging must work without production's vault password. A host whose variables are incomplete must never be used, because a
-//! value of lower precedence would silently apply.
+//! A run on staging must work without production's vault password. A host whose variables are
+//! incomplete must never be used, because a value of lower precedence would silently apply.
 
 use super::files::Folders;
 use super::{Inventory, PlaybookVars, Reading, sources};
@@ -30,22 +30,36 @@ impl UnreadableVars {
     /// Returns an error in the files of `host` or of one of its groups.
     pub(crate) fn error_for(&self, host: &str, inventory: &Inventory) -> Option<&Diagnostic> {
         let of_group = || inventory.groups_of(host).iter().find_map(|group| self.groups.get(group));
-        if self.is_empty() { None } else { self.groups.get("all").or_else(of_group).or_else(|| self.hosts.get(host)) }
+        if self.is_empty() {
+            None
+        } else {
+            self.groups.get("all").or_else(of_group).or_else(|| self.hosts.get(host))
+        }
     }
 }
 
 impl PlaybookVars {
     /// Reads the variables next to a playbook, and returns errors in individual files separately.
     /// Every host needs the group `all`, so an error in its files is not deferred.
-    pub(crate) fn read_deferring(playbook_dir: &Path, vault: &Arc<Vault>) -> Result<(PlaybookVars, UnreadableVars)> {
+    pub(crate) fn read_deferring(
+        playbook_dir: &Path,
+        vault: &Arc<Vault>,
+    ) -> Result<(PlaybookVars, UnreadableVars)> {
         let (vars, mut unreadable) = Folders::beside(playbook_dir, vault)?.all();
-        unreadable.groups.shift_remove("all").map_or(Ok((vars, unreadable)), |error| Err(Box::new(error)))
+        unreadable
+            .groups
+            .shift_remove("all")
+            .map_or(Ok((vars, unreadable)), |error| Err(Box::new(error)))
     }
 }
 
 impl Inventory {
-    /// Like [`Inventory::read_with`], but an unreadable variable file is not yet an error. Call `require_variables` before using a host.
-    pub(crate) fn read_deferring(sources: &[String], reading: &Reading) -> Result<Inventory, Vec<Diagnostic>> {
+    /// Like [`Inventory::read_with`], but an unreadable variable file is not yet an error. Call
+    /// `require_variables` before using a host.
+    pub(crate) fn read_deferring(
+        sources: &[String],
+        reading: &Reading,
+    ) -> Result<Inventory, Vec<Diagnostic>> {
         sources::read(sources, reading)
     }
 
@@ -62,7 +76,10 @@ impl Inventory {
     }
 
     /// Fails if one of these hosts needs a variable file that could not be read.
-    pub(crate) fn require_variables<'a>(&self, hosts: impl IntoIterator<Item = &'a String>) -> Result<()> {
+    pub(crate) fn require_variables<'a>(
+        &self,
+        hosts: impl IntoIterator<Item = &'a String>,
+    ) -> Result<()> {
         let error = hosts.into_iter().find_map(|host| self.unreadable.error_for(host, self));
         error.map_or(Ok(()), |error| Err(Box::new(error.clone())))
     }

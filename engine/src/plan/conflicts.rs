@@ -25,7 +25,11 @@ impl FileEdits {
     pub(super) fn note(&mut self, task: &Arc<TaskName>, host: &str, result: &TaskResult) {
         for change in result.changes.iter().filter(|change| change.action == Action::Update) {
             if let Some((before, after)) = content_hashes(change) {
-                self.0.entry((host.to_owned(), change.name.clone())).or_default().push(FileEdit { task: task.clone(), before, after });
+                self.0.entry((host.to_owned(), change.name.clone())).or_default().push(FileEdit {
+                    task: task.clone(),
+                    before,
+                    after,
+                });
             }
         }
     }
@@ -44,8 +48,12 @@ impl FileEdits {
             }
         }
         let warning = |(path, first, last)| {
-            let error = Diagnostic::input(format!("{first} and {last} undo each other: {path} changes at every apply"));
-            error.hint("let one task write the whole file: put into its text what the other one adds")
+            let error = Diagnostic::input(format!(
+                "{first} and {last} undo each other: {path} changes at every apply"
+            ));
+            error.hint(
+                "let one task write the whole file: put into its text what the other one adds",
+            )
         };
         told.into_iter().map(warning).collect()
     }

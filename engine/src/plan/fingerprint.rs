@@ -21,7 +21,8 @@ pub use crate::compat::plan_fingerprint::*;
 const PBKDF2_ROUNDS: NonZeroU32 = NonZeroU32::new(100_000).expect("more than none");
 
 impl Fingerprint {
-    /// Returns true if both fingerprints have the same new value, apart from the path of the repository's clone.
+    /// Returns true if both fingerprints have the same new value, apart from the path of the
+    /// repository's clone.
     pub(super) fn comes_to(&self, other: &Fingerprint) -> bool {
         self.after == other.after || self.anywhere.is_some() && self.anywhere == other.anywhere
     }
@@ -30,7 +31,9 @@ impl Fingerprint {
 /// Returns true if an attribute is a package version of the form "this or newer", so the exact
 /// version is known only after apply.
 pub(super) fn is_open_version(kind: &str, field: &str, after: &Value) -> bool {
-    kind == "package" && field == "version" && after.as_str().is_some_and(|version| version.ends_with(OR_NEWER))
+    kind == "package"
+        && field == "version"
+        && after.as_str().is_some_and(|version| version.ends_with(OR_NEWER))
 }
 
 /// Computes fingerprints with one plan's key.
@@ -52,7 +55,8 @@ impl Fingerprinter {
         Fingerprinter { key: key.into(), root: None, is_stored: true, stretched: Mutex::default() }
     }
 
-    /// Creates a fingerprinter for a plan that is not saved. It hashes secrets as fast as other values.
+    /// Creates a fingerprinter for a plan that is not saved. It hashes secrets as fast as other
+    /// values.
     pub(crate) fn ephemeral(key: String) -> Fingerprinter {
         Fingerprinter { is_stored: false, ..Fingerprinter::new(key) }
     }
@@ -68,28 +72,46 @@ impl Fingerprinter {
         Fingerprinter { root, ..self }
     }
 
-    /// Returns the fingerprints of the attributes of each change. With `hidden`, all values are hashed as secrets.
+    /// Returns the fingerprints of the attributes of each change. With `hidden`, all values are
+    /// hashed as secrets.
     pub fn seals(&self, changes: &[Change], hidden: bool) -> Vec<Vec<Fingerprint>> {
-        let known = |value: &Value| value.first_unknown().is_none().then(|| self.seal(value, hidden));
+        let known =
+            |value: &Value| value.first_unknown().is_none().then(|| self.seal(value, hidden));
         // A string that contains this clone's directory would differ in another clone.
         let anywhere = |value: &Value| {
             let (root, text) = (self.root.as_deref()?, value.revealed());
             let moved = checkout::moved(text.as_str()?, root, checkout::HERE);
-            (Some(&*moved) != text.as_str())
-                .then(|| self.seal(&if value.has_secret() { Value::str(moved).into_secret() } else { Value::str(moved) }, hidden))
+            (Some(&*moved) != text.as_str()).then(|| {
+                self.seal(
+                    &if value.has_secret() {
+                        Value::str(moved).into_secret()
+                    } else {
+                        Value::str(moved)
+                    },
+                    hidden,
+                )
+            })
         };
         let of = |change: &Change| {
-            let after = |field: &Field| known(&field.after).filter(|_| !is_open_version(&change.kind, &field.name, &field.after));
+            let after = |field: &Field| {
+                known(&field.after)
+                    .filter(|_| !is_open_version(&change.kind, &field.name, &field.after))
+            };
             change
                 .fields
                 .iter()
-                .map(|field| Fingerprint { before: known(&field.before), after: after(field), anywhere: anywhere(&field.after) })
+                .map(|field| Fingerprint {
+                    before: known(&field.before),
+                    after: after(field),
+                    anywhere: anywhere(&field.after),
+                })
                 .collect()
         };
         changes.iter().map(of).collect()
     }
 
-    /// Returns the fingerprint of a value: the slow PBKDF2 one if `hidden` or if it holds a secret, else the HMAC.
+    /// Returns the fingerprint of a value: the slow PBKDF2 one if `hidden` or if it holds a secret,
+    /// else the HMAC.
     fn seal(&self, value: &Value, hidden: bool) -> String {
         if self.is_stored && (hidden || value.has_secret()) {
             self.secret(value.revealed().to_json().to_string().into_bytes())
@@ -105,7 +127,13 @@ impl Fingerprinter {
         let seal = crate::vars::lock(&self.stretched).entry(bytes.clone()).or_default().clone();
         let stretch = || {
             let mut out = [0; FINGERPRINT_BYTES];
-            pbkdf2::derive(PBKDF2_HMAC_SHA256, PBKDF2_ROUNDS, self.key.as_bytes(), &bytes, &mut out);
+            pbkdf2::derive(
+                PBKDF2_HMAC_SHA256,
+                PBKDF2_ROUNDS,
+                self.key.as_bytes(),
+                &bytes,
+                &mut out,
+            );
             hex(&out)
         };
         seal.get_or_init(stretch).clone()
@@ -124,8 +152,12 @@ mod tests {
     #[test]
     fn values_are_recognised_and_not_told() {
         let sealer = Fingerprinter::new("key");
-        let change = |after: Value| [Change::new(Action::Update, "file", "/x").field("content", "old", after)];
-        let seals = |sealer: &Fingerprinter, after: Value, hidden| sealer.seals(&change(after), hidden)[0][0].clone();
+        let change = |after: Value| {
+            [Change::new(Action::Update, "file", "/x").field("content", "old", after)]
+        };
+        let seals = |sealer: &Fingerprinter, after: Value, hidden| {
+            sealer.seals(&change(after), hidden)[0][0].clone()
+        };
         let plain = seals(&sealer, "new".into(), false);
         assert_eq!(plain, seals(&sealer, "new".into(), false));
         assert_ne!(plain, seals(&sealer, "newer".into(), false));
@@ -133,6 +165,10 @@ mod tests {
         assert_eq!(seals(&sealer, Value::unknown("r.stdout"), false).after, None);
         let secret = seals(&sealer, Value::str("new").into_secret(), false);
         assert_ne!(secret.after, plain.after, "a secret is stretched");
-        assert_eq!(secret.after, seals(&sealer, "new".into(), true).after, "and so is what `no_log` hides");
+        assert_eq!(
+            secret.after,
+            seals(&sealer, "new".into(), true).after,
+            "and so is what `no_log` hides"
+        );
     }
 }

@@ -18,7 +18,9 @@ impl<'t> TextPattern<'t> {
     fn read(shown: &'t str) -> TextPattern<'t> {
         let mut parts = Vec::new();
         let mut left = shown;
-        while let Some((at, mark)) = [GAP, REDACTED].into_iter().filter_map(|mark| Some((left.find(mark)?, mark))).min() {
+        while let Some((at, mark)) =
+            [GAP, REDACTED].into_iter().filter_map(|mark| Some((left.find(mark)?, mark))).min()
+        {
             parts.push(&left[..at]);
             left = &left[at + mark.len()..];
         }
@@ -27,7 +29,8 @@ impl<'t> TextPattern<'t> {
         let mut before = Some(first);
         let rest = parts.into_iter().map(|part| {
             // True if the placeholder is preceded only by whitespace on its line.
-            let is_alone = before.is_some_and(|text| text.rsplit('\n').next().unwrap_or_default().trim().is_empty());
+            let is_alone = before
+                .is_some_and(|text| text.rsplit('\n').next().unwrap_or_default().trim().is_empty());
             let own_lines = part.strip_prefix('\n').filter(|_| is_alone);
             before = Some(part).filter(|part| part.contains('\n'));
             own_lines.map_or((part, false), |part| (part, true))
@@ -43,9 +46,14 @@ pub(super) fn fills(shown: &str, text: &str) -> bool {
     let Some((last, between)) = rest.split_last() else { return shown == text };
     let Some(mut left) = text.strip_prefix(first) else { return false };
     // A part that starts a line may be preceded only by whitespace.
-    let may_stand = |left: &str, at: usize, begins: bool| !begins || left[..at].rsplit('\n').next().unwrap_or_default().trim().is_empty();
+    let may_stand = |left: &str, at: usize, begins: bool| {
+        !begins || left[..at].rsplit('\n').next().unwrap_or_default().trim().is_empty()
+    };
     for (part, begins) in between {
-        let Some((at, _)) = left.match_indices(part).find(|(at, _)| may_stand(left, *at, *begins)) else { return false };
+        let Some((at, _)) = left.match_indices(part).find(|(at, _)| may_stand(left, *at, *begins))
+        else {
+            return false;
+        };
         left = &left[at + part.len()..];
     }
     left.ends_with(last.0) && may_stand(left, left.len() - last.0.len(), last.1)
@@ -62,7 +70,8 @@ pub(super) fn fills_all(planned: &str, now: &str) -> bool {
     let (planned, mut changes) = (hunks(planned), changes(now));
     let is_right = planned.iter().all(|hunk| {
         let end = hunk.from + hunk.old.len();
-        let within = |change: &LineChange<'_>| change.from >= hunk.from && change.from + change.gone <= end;
+        let within =
+            |change: &LineChange<'_>| change.from >= hunk.from && change.from + change.gone <= end;
         let (mut text, mut at) = (String::new(), hunk.from);
         for change in changes.extract_if(.., |change| within(change)) {
             text.extend(hunk.old[at - hunk.from..change.from - hunk.from].iter().copied());
@@ -79,9 +88,18 @@ pub(super) fn fills_all(planned: &str, now: &str) -> bool {
 /// any text.
 fn is_part(shown: &[&str], lines: &[&str]) -> bool {
     let (Some(first), Some(last)) = (lines.first(), lines.last()) else { return true };
-    let places = |line: &str| shown.iter().enumerate().filter(move |(_, shown)| fills(shown, line)).map(|(at, _)| at).collect::<Vec<_>>();
+    let places = |line: &str| {
+        shown
+            .iter()
+            .enumerate()
+            .filter(move |(_, shown)| fills(shown, line))
+            .map(|(at, _)| at)
+            .collect::<Vec<_>>()
+    };
     let (starts, ends, text) = (places(first), places(last), lines.concat());
-    starts.iter().any(|from| ends.iter().any(|to| from <= to && fills(&shown[*from..=*to].concat(), &text)))
+    starts
+        .iter()
+        .any(|from| ends.iter().any(|to| from <= to && fills(&shown[*from..=*to].concat(), &text)))
 }
 
 /// A diff hunk: its old and new lines, and the number of lines before it in the old text.
@@ -127,7 +145,8 @@ fn hunks(diff: &str) -> Vec<Hunk<'_>> {
     hunks
 }
 
-/// Parses a unified diff into its runs of removed and added lines, with their positions in the old text.
+/// Parses a unified diff into its runs of removed and added lines, with their positions in the old
+/// text.
 fn changes(diff: &str) -> Vec<LineChange<'_>> {
     let (mut changes, mut at): (Vec<LineChange<'_>>, usize) = (Vec::new(), 0);
     let mut goes_on = false;
@@ -155,12 +174,19 @@ fn changes(diff: &str) -> Vec<LineChange<'_>> {
 /// Returns true if every line that the diff `now` adds is shown in the diff `planned`. Extra blank
 /// lines are allowed, and a replaced line may keep some of its words.
 pub(super) fn has_only(planned: &str, now: &str) -> bool {
-    let shown: Vec<&str> = planned.lines().filter_map(|line| line.strip_prefix(['+', ' '])).collect();
+    let shown: Vec<&str> =
+        planned.lines().filter_map(|line| line.strip_prefix(['+', ' '])).collect();
     let known: HashSet<&str> = shown.iter().copied().collect();
     let open: Vec<&str> = shown.iter().copied().filter(|line| line.contains(GAP)).collect();
-    let replaced: Vec<HashSet<&str>> = now.lines().filter_map(|line| line.strip_prefix('-')).map(|line| words(line).collect()).collect();
+    let replaced: Vec<HashSet<&str>> = now
+        .lines()
+        .filter_map(|line| line.strip_prefix('-'))
+        .map(|line| words(line).collect())
+        .collect();
     let keeps = |line: &str| {
-        let from = |old: &HashSet<&str>, new: &str| words(line).all(|word| old.contains(word) || words(new).any(|own| own == word));
+        let from = |old: &HashSet<&str>, new: &str| {
+            words(line).all(|word| old.contains(word) || words(new).any(|own| own == word))
+        };
         replaced.iter().any(|old| from(old, "") || shown.iter().any(|new| from(old, new)))
     };
     let is_known = |line: &str| line.trim().is_empty() || known.contains(line) || keeps(line);
@@ -173,7 +199,9 @@ pub(super) fn has_only(planned: &str, now: &str) -> bool {
         for at in (0..new.len()).rev() {
             let mut ends = (at + 1..=new.len()).filter(|end| fits[*end]);
             fits[at] = fits[at + 1] && is_known(new[at])
-                || !open.is_empty() && ends.any(|end| open.iter().any(|shown| fills(shown, &new[at..end].join("\n"))));
+                || !open.is_empty()
+                    && ends
+                        .any(|end| open.iter().any(|shown| fills(shown, &new[at..end].join("\n"))));
         }
         fits[0]
     })
@@ -214,7 +242,8 @@ mod tests {
     #[test]
     fn a_text_is_as_shown_around_its_values() {
         let old = "1\n2\n3\n4\n5\n6\n7\n8\n9\n";
-        let planned = unified(old, &old.replace('5', "five = (known after apply)").replace('7', "seven"));
+        let planned =
+            unified(old, &old.replace('5', "five = (known after apply)").replace('7', "seven"));
         let fits = |new: &str| fills_all(&planned, &unified(old, new));
         assert!(fits(&old.replace('5', "five = 5\n5").replace('7', "seven")));
         assert!(!fits(&old.replace('5', "six = 5").replace('7', "seven")));
@@ -225,13 +254,21 @@ mod tests {
         let servers = "1\n2\n3\ns 1\ns 2\ns 3\ns 4\ns 5\ns 6\ns 7\ns 8\ns 9\nend\n";
         let planned = unified(servers, "1\n2\n3\n(known after apply)\nend\nmore\n");
         let fits = |new: &str| fills_all(&planned, &unified(servers, new));
-        assert!(fits(&(servers.replace("s 5", "s five") + "more\n")) && fits("1\n2\n3\nend\nmore\n"));
+        assert!(
+            fits(&(servers.replace("s 5", "s five") + "more\n")) && fits("1\n2\n3\nend\nmore\n")
+        );
         assert!(!fits(&servers.replace("s 5", "s five")), "a line is missing");
-        assert!(!fits(&(servers.replace("end", "END") + "more\n")) && !fits(&(servers.replace('1', "one") + "more\n")));
+        assert!(
+            !fits(&(servers.replace("end", "END") + "more\n"))
+                && !fits(&(servers.replace('1', "one") + "more\n"))
+        );
         let new = unified("", "a\nb = (known after apply)\nc\n");
         assert!(fills_all(&new, &unified("", "a\nb = 1\nc\n")));
         assert!(!fills_all(&new, &unified("", "a\nb = 1\n")), "a line is missing");
-        assert!(fills_all(&new, &unified("a\nb = 0\nc\n", "a\nb = 1\nc\n")), "a package has brought the rest");
+        assert!(
+            fills_all(&new, &unified("a\nb = 0\nc\n", "a\nb = 1\nc\n")),
+            "a package has brought the rest"
+        );
         assert!(!fills_all(&new, &unified("a\nb = 0\nd\n", "a\nb = 1\nd\n")));
         assert!(!fills_all(&new, &unified("", "a\nb = 1\nc\nd\n")));
     }

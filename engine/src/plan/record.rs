@@ -49,10 +49,14 @@ impl Recording {
         self.plan.plays.push(play);
     }
 
-    /// Adds an entry for a task unless another host has started it already. Each run of a handler gets its own entry.
+    /// Adds an entry for a task unless another host has started it already. Each run of a handler
+    /// gets its own entry.
     fn start_task(&mut self, task: &TaskName, host: &str) {
         let Some(play) = self.plan.plays.last_mut() else { return };
-        let is_earlier_run = |at: usize| play.tasks[at].hosts.contains_key(host) || play.tasks[at..].iter().any(|later| !later.handler);
+        let is_earlier_run = |at: usize| {
+            play.tasks[at].hosts.contains_key(host)
+                || play.tasks[at..].iter().any(|later| !later.handler)
+        };
         if self.tasks.get(&task.id).is_none_or(|at| task.handler && is_earlier_run(*at)) {
             self.tasks.insert(task.id, play.tasks.len());
             self.open_parts.remove(&task.id);
@@ -63,13 +67,21 @@ impl Recording {
     /// Records a task's result on a host. If only some loop items are known, the unknown ones
     /// become a separate task after it.
     fn add(&mut self, task: &TaskName, host: &str, result: &TaskResult) {
-        let items = if result.looped { self.items.remove(&(task.id, host.to_owned())) } else { None };
-        let Some((play, at)) = self.plan.plays.last_mut().zip(self.tasks.get(&task.id).copied()) else { return };
+        let items =
+            if result.looped { self.items.remove(&(task.id, host.to_owned())) } else { None };
+        let Some((play, at)) = self.plan.plays.last_mut().zip(self.tasks.get(&task.id).copied())
+        else {
+            return;
+        };
         let mut row = Row::of(result);
         if let Some(certain) = items.and_then(|items| take_known_changes(&mut row, &items)) {
             let open = self.open_parts.get(&task.id).copied().unwrap_or_else(|| {
                 play.tasks.insert(at + 1, PlannedTask::of(task));
-                self.tasks.values_mut().chain(self.open_parts.values_mut()).filter(|other| **other > at).for_each(|other| *other += 1);
+                self.tasks
+                    .values_mut()
+                    .chain(self.open_parts.values_mut())
+                    .filter(|other| **other > at)
+                    .for_each(|other| *other += 1);
                 self.open_parts.insert(task.id, at + 1);
                 at + 1
             });
@@ -83,7 +95,10 @@ impl Recording {
 /// Returns `None` if there are none.
 fn take_known_changes(row: &mut Row, items: &[Item]) -> Option<Row> {
     let all: usize = items.iter().map(|item| item.changes).sum();
-    if !row.is_unknown() || all != row.changes.len() || !items.iter().any(|item| !item.is_open && item.changes > 0) {
+    if !row.is_unknown()
+        || all != row.changes.len()
+        || !items.iter().any(|item| !item.is_open && item.changes > 0)
+    {
         return None;
     }
     let mut changes = std::mem::take(&mut row.changes).into_iter();
@@ -93,7 +108,14 @@ fn take_known_changes(row: &mut Row, items: &[Item]) -> Option<Row> {
         part.extend(changes.by_ref().take(item.changes));
     }
     row.changes = open;
-    Some(Row { status: Status::Ok, changed: Changed::Yes, failed: false, reason: None, delegate: row.delegate.clone(), changes: certain })
+    Some(Row {
+        status: Status::Ok,
+        changed: Changed::Yes,
+        failed: false,
+        reason: None,
+        delegate: row.delegate.clone(),
+        changes: certain,
+    })
 }
 
 impl Recorder {
@@ -135,10 +157,20 @@ impl Observer for Recorder {
         let recording = &mut *lock(&self.0);
         match event {
             Event::PlayStarted { play, hosts, wave, .. } => {
-                recording.start(PlannedPlay { name: play.clone(), hosts: hosts.clone(), wave: wave.clone(), ..PlannedPlay::default() });
+                recording.start(PlannedPlay {
+                    name: play.clone(),
+                    hosts: hosts.clone(),
+                    wave: wave.clone(),
+                    ..PlannedPlay::default()
+                });
             }
             Event::PruneStarted { hosts } => {
-                recording.start(PlannedPlay { name: UNDECLARED.into(), undeclared: true, hosts: hosts.clone(), ..PlannedPlay::default() });
+                recording.start(PlannedPlay {
+                    name: UNDECLARED.into(),
+                    undeclared: true,
+                    hosts: hosts.clone(),
+                    ..PlannedPlay::default()
+                });
             }
             Event::TaskStarted { task, host } => recording.start_task(task, host),
             Event::ItemDone { task, host, result } => {
@@ -150,7 +182,9 @@ impl Observer for Recorder {
                 recording.contests.note(task, host, result);
                 recording.add(task, host, result);
             }
-            Event::Warning { text, .. } if !recording.plan.warnings.contains(text) => recording.plan.warnings.push(text.clone()),
+            Event::Warning { text, .. } if !recording.plan.warnings.contains(text) => {
+                recording.plan.warnings.push(text.clone())
+            }
             _ => {}
         }
     }
@@ -159,8 +193,17 @@ impl Observer for Recorder {
 impl PlannedTask {
     pub(crate) fn of(task: &TaskName) -> PlannedTask {
         let TaskName { name, module, place, path, handler, register, .. } = task;
-        let (name, module, place, path, register) = (name.clone(), module.clone(), place.clone(), path.clone(), register.clone());
-        PlannedTask { name, module, place, path, handler: *handler, register, hosts: IndexMap::new() }
+        let (name, module, place, path, register) =
+            (name.clone(), module.clone(), place.clone(), path.clone(), register.clone());
+        PlannedTask {
+            name,
+            module,
+            place,
+            path,
+            handler: *handler,
+            register,
+            hosts: IndexMap::new(),
+        }
     }
 }
 
@@ -181,9 +224,11 @@ impl Row {
                 field.seal = Some(seal.clone());
             }
         }
-        row.reason = Some(reason.to_owned()).filter(|reason| !reason.is_empty() && (row.failed || row.is_unknown()));
+        row.reason = Some(reason.to_owned())
+            .filter(|reason| !reason.is_empty() && (row.failed || row.is_unknown()));
         if row.is_forgiven() && !reason.is_empty() {
-            row.reason = Some(format!("{}: {reason}", if result.rescued { "rescued" } else { "ignored" }));
+            row.reason =
+                Some(format!("{}: {reason}", if result.rescued { "rescued" } else { "ignored" }));
         }
         row
     }
@@ -211,7 +256,8 @@ impl PlannedField {
         let keep = |value: &Value| match value {
             _ if diff.is_some() => Value::Null,
             Value::Float(seconds) if matches!(field.name.as_str(), "accessed" | "modified") => {
-                std::time::Duration::try_from_secs_f64(*seconds).map_or_else(|_| value.clone(), |since| super::saved::at(since).into())
+                std::time::Duration::try_from_secs_f64(*seconds)
+                    .map_or_else(|_| value.clone(), |since| super::saved::at(since).into())
             }
             value => value.redacted(),
         };

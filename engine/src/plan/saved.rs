@@ -89,12 +89,18 @@ pub(crate) struct Commits {
 }
 
 impl Commits {
-    /// Returns a sentence that names the commits, or `None` outside a git repository. The text is not escaped.
+    /// Returns a sentence that names the commits, or `None` outside a git repository. The text is
+    /// not escaped.
     pub(crate) fn sentence(&self) -> Option<String> {
         const MAX_NAMED: usize = 3;
-        let mut applied: Vec<String> = self.last_applied.iter().take(MAX_NAMED).map(ToString::to_string).collect();
+        let mut applied: Vec<String> =
+            self.last_applied.iter().take(MAX_NAMED).map(ToString::to_string).collect();
         applied.extend((self.last_applied.len() > MAX_NAMED).then(|| "others".to_owned()));
-        let applied = if applied.is_empty() { String::new() } else { format!(" Last applied: {}.", applied.join(", ")) };
+        let applied = if applied.is_empty() {
+            String::new()
+        } else {
+            format!(" Last applied: {}.", applied.join(", "))
+        };
         Some(format!("Commit: {}.{applied}", self.commit.as_ref()?))
     }
 }
@@ -103,7 +109,8 @@ impl Extras {
     /// Reads these fields from a plan file.
     pub(crate) fn read(path: &Path) -> Result<Extras> {
         let bytes = std::fs::read(path).map_err(|e| language::files::unreadable(path, &e))?;
-        let damaged = || Diagnostic::new(Kind::Stale, format!("the plan `{}` is damaged", path.display()));
+        let damaged =
+            || Diagnostic::new(Kind::Stale, format!("the plan `{}` is damaged", path.display()));
         serde_json::from_slice(&bytes).map_err(|e| Box::new(damaged().note(e.to_string())))
     }
 }
@@ -215,28 +222,43 @@ pub fn is_saved(path: &Path) -> bool {
     }
     let Ok(bytes) = std::fs::read(path) else { return false };
     // Treat a truncated plan as a plan, because the playbook parser would give a confusing error.
-    serde_json::from_slice::<Head>(&bytes).is_ok_and(|head| head.format == FORMAT) || begins_as_saved(&bytes)
+    serde_json::from_slice::<Head>(&bytes).is_ok_and(|head| head.format == FORMAT)
+        || begins_as_saved(&bytes)
 }
 
 fn begins_as_saved(bytes: &[u8]) -> bool {
-    let start = String::from_utf8_lossy(&bytes[..bytes.len().min(100)]).split_whitespace().collect::<String>();
+    let start = String::from_utf8_lossy(&bytes[..bytes.len().min(100)])
+        .split_whitespace()
+        .collect::<String>();
     start.starts_with(&format!("{{\"format\":\"{FORMAT}\""))
 }
 
 /// Writes a serialized plan to a file that only its owner can read.
 fn written(path: &Path, text: &str) -> Result<()> {
-    private(path, text.as_bytes())
-        .map_err(|e| Box::new(Diagnostic::new(Kind::System, format!("cannot write the plan `{}`", path.display())).note(e.to_string())))
+    private(path, text.as_bytes()).map_err(|e| {
+        Box::new(
+            Diagnostic::new(Kind::System, format!("cannot write the plan `{}`", path.display()))
+                .note(e.to_string()),
+        )
+    })
 }
 
 fn changes(plan: &Plan) -> impl Iterator<Item = &PlannedChange> {
-    plan.plays.iter().flat_map(|play| &play.tasks).flat_map(|task| task.hosts.values()).flat_map(|row| &row.changes)
+    plan.plays
+        .iter()
+        .flat_map(|play| &play.tasks)
+        .flat_map(|task| task.hosts.values())
+        .flat_map(|row| &row.changes)
 }
 
 /// Returns the name and the new content that a change shows.
 fn texts(change: &PlannedChange) -> impl Iterator<Item = &str> {
     fn of(field: &PlannedField) -> impl Iterator<Item = &str> {
-        field.after.as_str().into_iter().chain(field.diff.iter().flat_map(|diff| diff.split_inclusive('\n')))
+        field
+            .after
+            .as_str()
+            .into_iter()
+            .chain(field.diff.iter().flat_map(|diff| diff.split_inclusive('\n')))
     }
     std::iter::once(change.name.as_str()).chain(change.fields.iter().flat_map(of))
 }
@@ -252,8 +274,12 @@ impl Saved {
         let wrong = |e: serde_json::Error| {
             let hint = "`engine plan --out FILE` saves one";
             Box::new(match begins_as_saved(&bytes) {
-                true => Diagnostic::new(Kind::Stale, format!("the plan `{shown}` is damaged")).note(e.to_string()).hint(hint),
-                false => Diagnostic::input(format!("`{shown}` is no saved plan")).note(e.to_string()).hint(hint),
+                true => Diagnostic::new(Kind::Stale, format!("the plan `{shown}` is damaged"))
+                    .note(e.to_string())
+                    .hint(hint),
+                false => Diagnostic::input(format!("`{shown}` is no saved plan"))
+                    .note(e.to_string())
+                    .hint(hint),
             })
         };
         #[derive(Deserialize)]
@@ -266,7 +292,10 @@ impl Saved {
         let own = env!("CARGO_PKG_VERSION");
         if head.format != FORMAT || head.version != VERSION || head.program != own {
             let (version, program) = (head.version, head.program);
-            let error = Diagnostic::new(Kind::Stale, format!("the plan `{shown}` was made by another version"));
+            let error = Diagnostic::new(
+                Kind::Stale,
+                format!("the plan `{shown}` was made by another version"),
+            );
             let error = error.note(format!("it is of engine {program}, format {version}; this is engine {own}, format {VERSION}"));
             return Err(Box::new(error.hint("plan again, and have it reviewed")));
         }
@@ -282,8 +311,13 @@ impl Saved {
     pub(crate) fn text_with(&self, extras: &Extras) -> String {
         // This cannot fail, because the plan is plain data with string keys. An edited plan keeps
         // its mismatched digest.
-        let digest = self.digest.clone().filter(|_| self.is_edited()).unwrap_or_else(|| self.compute_digest());
-        let text = serde_json::to_string_pretty(&File { saved: self, digest, extras }).unwrap_or_default();
+        let digest = self
+            .digest
+            .clone()
+            .filter(|_| self.is_edited())
+            .unwrap_or_else(|| self.compute_digest());
+        let text =
+            serde_json::to_string_pretty(&File { saved: self, digest, extras }).unwrap_or_default();
         format!("{}\n", language::printable::json(&text))
     }
 
@@ -296,7 +330,12 @@ impl Saved {
     fn compute_digest(&self) -> String {
         let mut digest = std::io::BufWriter::new(Sha256::new());
         let written = serde_json::to_writer(&mut digest, self).is_ok();
-        digest.into_inner().ok().filter(|_| written).map(|digest| format!("{:x}", digest.finalize())).unwrap_or_default()
+        digest
+            .into_inner()
+            .ok()
+            .filter(|_| written)
+            .map(|digest| format!("{:x}", digest.finalize()))
+            .unwrap_or_default()
     }
 
     /// Writes the plan atomically, to a file that only its owner can read.
@@ -329,24 +368,37 @@ impl Saved {
     /// new plan from this clone. Strings that also appear in it are left unchanged.
     pub fn here(&self, now: &Plan) -> Plan {
         let mut plan = self.plan.clone();
-        let (Some(from), to) = (&self.command.root, checkout::root().display().to_string()) else { return plan };
+        let (Some(from), to) = (&self.command.root, checkout::root().display().to_string()) else {
+            return plan;
+        };
         if *from == to {
             return plan;
         }
         let known: HashSet<&str> = changes(now).flat_map(texts).collect();
         // A path that only happens to share the clone's prefix is left unchanged.
-        let moved = |text: &str| if known.contains(text) { text.to_owned() } else { checkout::moved(text, from, &to).into_owned() };
+        let moved = |text: &str| {
+            if known.contains(text) {
+                text.to_owned()
+            } else {
+                checkout::moved(text, from, &to).into_owned()
+            }
+        };
         // Resources that are no longer declared stay where they were created.
-        let tasks = plan.plays.iter_mut().filter(|play| !play.undeclared).flat_map(|play| &mut play.tasks);
-        for change in tasks.flat_map(|task| task.hosts.values_mut()).flat_map(|row| &mut row.changes) {
+        let tasks =
+            plan.plays.iter_mut().filter(|play| !play.undeclared).flat_map(|play| &mut play.tasks);
+        for change in
+            tasks.flat_map(|task| task.hosts.values_mut()).flat_map(|row| &mut row.changes)
+        {
             change.name = moved(&change.name);
             for field in &mut change.fields {
                 if let Value::Str(text) = &field.after {
                     field.after = Value::str(moved(text));
                 }
                 // Only added lines contain this clone's directory.
-                let line = |line: &str| if line.starts_with('+') { moved(line) } else { line.to_owned() };
-                field.diff = field.diff.as_ref().map(|diff| diff.split_inclusive('\n').map(line).collect());
+                let line =
+                    |line: &str| if line.starts_with('+') { moved(line) } else { line.to_owned() };
+                field.diff =
+                    field.diff.as_ref().map(|diff| diff.split_inclusive('\n').map(line).collect());
             }
         }
         plan
@@ -354,7 +406,9 @@ impl Saved {
 
     /// Returns the unreported actions with paths in the original clone rewritten for this clone.
     pub(crate) fn unreported_here(&self, unreported: &[Unreported]) -> Vec<Unreported> {
-        let (Some(from), to) = (&self.command.root, checkout::root().display().to_string()) else { return unreported.to_vec() };
+        let (Some(from), to) = (&self.command.root, checkout::root().display().to_string()) else {
+            return unreported.to_vec();
+        };
         let mut all = unreported.to_vec();
         for entry in unreported {
             // The path may be a host path that only happens to share the clone's prefix, so keep
@@ -369,7 +423,8 @@ impl Saved {
         all
     }
 
-    /// Returns a message for each input file that has changed or become unreadable since the plan was saved.
+    /// Returns a message for each input file that has changed or become unreadable since the plan
+    /// was saved.
     pub fn stale_inputs(&self) -> Vec<String> {
         let mut wrong = Vec::new();
         for (path, digest) in &self.inputs {
@@ -385,7 +440,11 @@ impl Saved {
 
     /// Returns a message for each input file in `now` that the saved plan did not read.
     pub fn new_inputs(&self, now: &Inputs) -> Vec<String> {
-        let known: std::collections::BTreeSet<PathBuf> = self.inputs.keys().map(|path| checkout::short(path)).collect();
-        now.keys().filter(|path| !known.contains(*path)).map(|path| format!("`{}` was not there", path.display())).collect()
+        let known: std::collections::BTreeSet<PathBuf> =
+            self.inputs.keys().map(|path| checkout::short(path)).collect();
+        now.keys()
+            .filter(|path| !known.contains(*path))
+            .map(|path| format!("`{}` was not there", path.display()))
+            .collect()
     }
 }

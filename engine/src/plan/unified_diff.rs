@@ -14,7 +14,8 @@ pub(crate) fn unified(before: &str, after: &str) -> String {
 
 /// Like [`unified`], with `context_lines` unchanged lines around each change.
 pub(crate) fn unified_with_context(before: &str, after: &str, context_lines: usize) -> String {
-    let (old, new): (Vec<&str>, Vec<&str>) = (before.split_inclusive('\n').collect(), after.split_inclusive('\n').collect());
+    let (old, new): (Vec<&str>, Vec<&str>) =
+        (before.split_inclusive('\n').collect(), after.split_inclusive('\n').collect());
     let diff = TextDiff::from_slices(&old, &new);
     let mut out = String::new();
     for hunk in diff.unified_diff().context_radius(context_lines).iter_hunks() {
@@ -39,10 +40,17 @@ mod tests {
 
     #[test]
     fn as_diff_writes_them() {
-        for (before, after) in
-            [("a\nb\n", "a\nc\n"), ("", "a\r\nb"), ("a", "b"), ("x\n\n\n\n\n\n\ny", "x\n1\n\n\n\n\n\nz\n"), ("a\n", "a\n")]
-        {
-            assert_eq!(unified(before, after), TextDiff::from_lines(before, after).unified_diff().to_string());
+        for (before, after) in [
+            ("a\nb\n", "a\nc\n"),
+            ("", "a\r\nb"),
+            ("a", "b"),
+            ("x\n\n\n\n\n\n\ny", "x\n1\n\n\n\n\n\nz\n"),
+            ("a\n", "a\n"),
+        ] {
+            assert_eq!(
+                unified(before, after),
+                TextDiff::from_lines(before, after).unified_diff().to_string()
+            );
         }
         assert_eq!(unified("a\n", "all\r# none\n"), "@@ -1 +1 @@\n-a\n+all\r# none\n");
     }

@@ -2,16 +2,23 @@
 //! an empty string if they printed nothing, and a list or dictionary if it looked like one. Since
 //! 2.19, it is null in the first case and a string in the second.
 
-pub(crate) const EMPTY_IS_NULL: &str = "since ansible-core 2.19, a template that prints nothing gives null instead of an empty string";
-pub(crate) const EMPTY_IS_NULL_HINT: &str = "to get an empty string, add `{{ '' }}` to the template";
+pub(crate) const EMPTY_IS_NULL: &str =
+    "since ansible-core 2.19, a template that prints nothing gives null instead of an empty string";
+pub(crate) const EMPTY_IS_NULL_HINT: &str =
+    "to get an empty string, add `{{ '' }}` to the template";
 pub(crate) const STRING_STAYS: &str = "since ansible-core 2.19, a string that looks like a list or dictionary is not converted to one";
-pub(crate) const STRING_STAYS_HINT: &str = "build the value in one expression, or convert the string with `| from_yaml`";
-pub(crate) const DIFF_ON_REQUEST: &str = "since ansible-core 2.19, results do not have `diff` in every run";
-pub(crate) const DIFF_ON_REQUEST_HINT: &str = "set `diff: true` on the task that registers it, and read `diff` only if that task changed";
+pub(crate) const STRING_STAYS_HINT: &str =
+    "build the value in one expression, or convert the string with `| from_yaml`";
+pub(crate) const DIFF_ON_REQUEST: &str =
+    "since ansible-core 2.19, results do not have `diff` in every run";
+pub(crate) const DIFF_ON_REQUEST_HINT: &str =
+    "set `diff: true` on the task that registers it, and read `diff` only if that task changed";
 
 /// Returns true if a template has statements, or text around its expressions.
 pub(crate) fn is_composed(template: &str) -> bool {
-    let is_one_expression = template.starts_with("{{") && template.trim_end().ends_with("}}") && template.matches("{{").count() == 1;
+    let is_one_expression = template.starts_with("{{")
+        && template.trim_end().ends_with("}}")
+        && template.matches("{{").count() == 1;
     template.contains("{%") || template.contains("{{") && !is_one_expression
 }
 
@@ -25,7 +32,10 @@ pub(crate) fn lone_variable(template: &str) -> Option<&str> {
 pub(crate) fn diff_readers(text: &str) -> impl Iterator<Item = &str> {
     let is_word = |c: char| c.is_alphanumeric() || c == '_';
     let is_guarded = text.contains("defined") || text.contains("default") || text.contains("| d(");
-    let reads = [".diff", "['diff']", "[\"diff\"]"].into_iter().flat_map(move |key| text.match_indices(key));
-    let reads = reads.filter(move |(at, key)| !is_guarded && !text[at + key.len()..].starts_with(is_word));
+    let reads = [".diff", "['diff']", "[\"diff\"]"]
+        .into_iter()
+        .flat_map(move |key| text.match_indices(key));
+    let reads =
+        reads.filter(move |(at, key)| !is_guarded && !text[at + key.len()..].starts_with(is_word));
     reads.filter_map(move |(at, _)| text[..at].rsplit(|c| !is_word(c)).next())
 }

@@ -81,7 +81,8 @@ impl Files {
         document.map(|_| ())
     }
 
-    /// Decrypts a file's bytes if needed and parses them as one YAML document; `None` if it is empty. Treats duplicate keys as configured.
+    /// Decrypts a file's bytes if needed and parses them as one YAML document; `None` if it is
+    /// empty. Treats duplicate keys as configured.
     fn parse_document(&self, path: &Path, bytes: Vec<u8>) -> Result<Option<Node>> {
         // A role or include may be given by absolute path. Show paths relative to the working
         // directory in messages.
@@ -96,28 +97,38 @@ impl Files {
             }
         }
         match documents.nodes.get(1) {
-            Some(second) => Err(Box::new(Diagnostic::input("the file has more than one YAML document").at(second.place()))),
+            Some(second) => Err(Box::new(
+                Diagnostic::input("the file has more than one YAML document").at(second.place()),
+            )),
             None => Ok(documents.nodes.into_iter().next().filter(|node| !node.is_null())),
         }
     }
 
     /// Returns true if `text` occurs in any file read so far.
     pub(super) fn hold(&self, text: &str) -> bool {
-        self.state().read.values().any(|(_, document)| document.as_ref().is_ok_and(|node| node.iter().any(|node| node.holds(text))))
+        self.state().read.values().any(|(_, document)| {
+            document.as_ref().is_ok_and(|node| node.iter().any(|node| node.holds(text)))
+        })
     }
 
     /// Returns a file's variables. The file must contain a dictionary or be empty.
     pub(super) fn variables(&self, path: &Path) -> Result<Vars> {
         let Some(node) = self.document(path)? else { return Ok(Vars::new()) };
         let Some(pairs) = node.as_map() else {
-            let error = Diagnostic::input(format!("a file of variables must be a dictionary, not {}", kind(&node)));
+            let error = Diagnostic::input(format!(
+                "a file of variables must be a dictionary, not {}",
+                kind(&node)
+            ));
             return Err(Box::new(error.at(node.place())));
         };
         let mut vars = Vars::new();
         for (key, value) in pairs {
             match key.as_str() {
                 Some(name) => vars.push((name.to_string(), value.clone())),
-                None => self.warn(Diagnostic::input("the name of a variable must be text; this one is left out").at(key.place())),
+                None => self.warn(
+                    Diagnostic::input("the name of a variable must be text; this one is left out")
+                        .at(key.place()),
+                ),
             }
         }
         Ok(vars)
@@ -185,7 +196,8 @@ impl Files {
 /// Returns the sorted names in a directory, or an empty list if it cannot be read.
 pub(super) fn names_in(folder: &Path) -> Vec<String> {
     let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
-    let mut names: Vec<String> = entries.filter_map(|entry| entry.file_name().into_string().ok()).collect();
+    let mut names: Vec<String> =
+        entries.filter_map(|entry| entry.file_name().into_string().ok()).collect();
     names.sort();
     names
 }

@@ -52,13 +52,26 @@ pub(super) enum Shape {
 }
 
 /// The global functions and values available in every template.
-pub(crate) const FUNCTIONS: &[&str] =
-    &["range", "dict", "lipsum", "cycler", "joiner", "namespace", "now", "undef", "omit", "lookup", "q", "query"];
+pub(crate) const FUNCTIONS: &[&str] = &[
+    "range",
+    "dict",
+    "lipsum",
+    "cycler",
+    "joiner",
+    "namespace",
+    "now",
+    "undef",
+    "omit",
+    "lookup",
+    "q",
+    "query",
+];
 
 /// Returns true if a variable with this name would shadow a keyword or a template function.
 pub(super) fn is_reserved(name: &str) -> bool {
     // `vars` and `user` are not mistaken for keywords when used as variable names.
-    let keyword = || KEYWORDS.iter().any(|(k, _, owners)| *k == name && *owners != Owner::Import as u8);
+    let keyword =
+        || KEYWORDS.iter().any(|(k, _, owners)| *k == name && *owners != Owner::Import as u8);
     FUNCTIONS.contains(&name) || (!matches!(name, "vars" | "user") && keyword())
 }
 
@@ -148,17 +161,26 @@ const SHARED_KEYWORD_COUNT: usize = 24;
 
 /// Returns the expected type of the keyword `name`, or `None` if `owner` does not accept it.
 pub(super) fn find(name: &str, owner: Owner) -> Option<Shape> {
-    KEYWORDS.iter().find(|(n, _, owners)| *n == name && owners & owner as u8 != 0).map(|(_, shape, _)| *shape)
+    KEYWORDS
+        .iter()
+        .find(|(n, _, owners)| *n == name && owners & owner as u8 != 0)
+        .map(|(_, shape, _)| *shape)
 }
 
 /// Returns the keywords that `owner` accepts, with their types.
 pub(super) fn shapes(owner: Owner) -> impl Iterator<Item = (&'static str, Shape)> {
-    KEYWORDS.iter().filter(move |(_, _, owners)| owners & owner as u8 != 0).map(|(name, shape, _)| (*name, *shape))
+    KEYWORDS
+        .iter()
+        .filter(move |(_, _, owners)| owners & owner as u8 != 0)
+        .map(|(name, shape, _)| (*name, *shape))
 }
 
 /// Returns the keywords that `owner` accepts.
 pub(super) fn names(owner: Owner) -> impl Iterator<Item = &'static str> {
-    KEYWORDS.iter().filter(move |(_, _, owners)| owners & owner as u8 != 0).map(|(name, _, _)| *name)
+    KEYWORDS
+        .iter()
+        .filter(move |(_, _, owners)| owners & owner as u8 != 0)
+        .map(|(name, _, _)| *name)
 }
 
 /// Returns true if tasks have a keyword of this name.
@@ -185,7 +207,8 @@ pub(super) fn is_template(text: &str) -> bool {
 /// Returns true if `name` is a valid variable name.
 pub(super) fn is_variable_name(name: &str) -> bool {
     let mut chars = name.chars();
-    chars.next().is_some_and(|c| c.is_ascii_alphabetic() || c == '_') && chars.all(|c| c.is_ascii_alphanumeric() || c == '_')
+    chars.next().is_some_and(|c| c.is_ascii_alphabetic() || c == '_')
+        && chars.all(|c| c.is_ascii_alphanumeric() || c == '_')
 }
 
 /// Returns a description of the expected type if `node` does not match `shape`, and `None`
@@ -202,7 +225,9 @@ fn mismatch(shape: Shape, node: &Node) -> Option<&'static str> {
         (Shape::Named, data) => !matches!(data, Data::List(_)),
         (Shape::Flag, Data::Str(s)) => is_template(s) || is_flag(s),
         (Shape::Flag, data) => matches!(data, Data::Bool(_) | Data::Int(0 | 1)),
-        (Shape::Number, Data::Str(s)) => is_template(s) || s.trim().trim_end_matches('%').parse::<f64>().is_ok(),
+        (Shape::Number, Data::Str(s)) => {
+            is_template(s) || s.trim().trim_end_matches('%').parse::<f64>().is_ok()
+        }
         (Shape::Number, data) => matches!(data, Data::Int(_) | Data::Float(_)),
         (Shape::Tables, Data::Str(s)) => is_template(s),
         (Shape::Tables, data) => matches!(data, Data::Map(_) | Data::List(_)),
@@ -225,7 +250,8 @@ fn mismatch(shape: Shape, node: &Node) -> Option<&'static str> {
 /// Returns true if a string is a boolean literal, such as `yes`, `off` or `1`.
 fn is_flag(text: &str) -> bool {
     let text = text.trim().to_ascii_lowercase();
-    ["y", "yes", "on", "1", "true", "t", "1.0", "n", "no", "off", "0", "false", "f", "0.0"].contains(&text.as_str())
+    ["y", "yes", "on", "1", "true", "t", "1.0", "n", "no", "off", "0", "false", "f", "0.0"]
+        .contains(&text.as_str())
 }
 
 /// Returns a value's type with its article, for messages.
@@ -256,7 +282,10 @@ impl Reader<'_> {
     pub(super) fn check_keywords(&mut self, map: &Node, owner: Owner) {
         for (key, value) in map.as_map().unwrap_or_default() {
             match key.as_str() {
-                None => self.error(Diagnostic::input(format!("a key of {} must be text", owner.noun())).at(key.place())),
+                None => self.error(
+                    Diagnostic::input(format!("a key of {} must be text", owner.noun()))
+                        .at(key.place()),
+                ),
                 Some(name) if find(name, owner).is_some() => self.check_shape(name, value, owner),
                 Some(name) => self.unknown_keyword(name, key, owner),
             }
@@ -268,12 +297,15 @@ impl Reader<'_> {
         if name == "debugger" {
             return self.check_debugger(value);
         }
-        let Some(wanted) = find(name, owner).and_then(|shape| mismatch(shape, value)) else { return };
+        let Some(wanted) = find(name, owner).and_then(|shape| mismatch(shape, value)) else {
+            return;
+        };
         let found = match value.as_str() {
             Some(text) if text.len() <= 40 && wanted != "text" => format!("`{text}`"),
             _ => kind(value),
         };
-        let error = Diagnostic::input(format!("`{name}` must be {wanted}, not {found}")).at(value.place());
+        let error =
+            Diagnostic::input(format!("`{name}` must be {wanted}, not {found}")).at(value.place());
         self.error(match (owner, name) {
             (Owner::Play, "roles") => error.said("A malformed role declaration was encountered."),
             (Owner::Play, "tasks" | "pre_tasks" | "post_tasks" | "handlers") => {
@@ -291,19 +323,30 @@ impl Reader<'_> {
             return;
         }
         let error = Diagnostic::input("this program has no task debugger").at(value.place());
-        self.error(error.hint("leave `debugger` out; `-vv` shows results, and `engine plan` what a task would do"));
+        self.error(error.hint(
+            "leave `debugger` out; `-vv` shows results, and `engine plan` what a task would do",
+        ));
     }
 
     /// Reports that `owner` has no keyword `name`, with a hint about where it belongs or the
     /// closest spelling.
     fn unknown_keyword(&mut self, name: &str, key: &Node, owner: Owner) {
-        let mut error = Diagnostic::input(format!("{} has no keyword `{name}`", owner.noun())).at(key.place());
-        let elsewhere = [Owner::Play, Owner::Block, Owner::Task, Owner::Handler].into_iter().find(|o| find(name, *o).is_some());
+        let mut error =
+            Diagnostic::input(format!("{} has no keyword `{name}`", owner.noun())).at(key.place());
+        let elsewhere = [Owner::Play, Owner::Block, Owner::Task, Owner::Handler]
+            .into_iter()
+            .find(|o| find(name, *o).is_some());
         error = match elsewhere {
-            _ if owner == Owner::Play && name == "include" => error.hint("write `import_playbook` instead"),
+            _ if owner == Owner::Play && name == "include" => {
+                error.hint("write `import_playbook` instead")
+            }
             Some(other) => error.hint(format!("`{name}` is a keyword of {}", other.noun())),
-            None if name.starts_with("sudo") => error.hint(format!("write `{}` instead", name.replacen("sudo", "become", 1))),
-            None if is_module(name) || name.starts_with("with_") => error.hint(format!("`{name}` belongs into a task, under `tasks`")),
+            None if name.starts_with("sudo") => {
+                error.hint(format!("write `{}` instead", name.replacen("sudo", "become", 1)))
+            }
+            None if is_module(name) || name.starts_with("with_") => {
+                error.hint(format!("`{name}` belongs into a task, under `tasks`"))
+            }
             None => error.nearest(name, names(owner)),
         };
         let kind = match owner {
@@ -320,9 +363,13 @@ impl Reader<'_> {
     /// Reads the keywords that tasks inherit.
     pub(super) fn keywords(&mut self, map: &Node) -> Keywords {
         let mut others = Vars::new();
-        for (key, value) in map.as_map().unwrap_or_default().iter().filter(|(_, value)| !value.is_null()) {
+        for (key, value) in
+            map.as_map().unwrap_or_default().iter().filter(|(_, value)| !value.is_null())
+        {
             match key.as_str() {
-                Some(name) if KEYWORDS[..SHARED_KEYWORD_COUNT].iter().any(|(n, _, _)| *n == name) => {
+                Some(name)
+                    if KEYWORDS[..SHARED_KEYWORD_COUNT].iter().any(|(n, _, _)| *n == name) =>
+                {
                     others.push((name.to_string(), value.clone()))
                 }
                 _ => {}
@@ -332,9 +379,16 @@ impl Reader<'_> {
         let tags = tags(given(map, "tags"));
         for tag in &tags {
             if let Some(word @ ("all" | "tagged" | "untagged")) = tag.as_str() {
-                let warning = Diagnostic::input(format!("the tag `{word}` has a meaning of its own for `--tags`")).at(tag.place());
+                let warning = Diagnostic::input(format!(
+                    "the tag `{word}` has a meaning of its own for `--tags`"
+                ))
+                .at(tag.place());
                 let advice = "we do not recommend doing this as it might give unexpected results";
-                self.files.warn(warning.hint("choose another name").said(format!("Found reserved tagnames in tags: ['{word}'], {advice}")));
+                self.files.warn(
+                    warning
+                        .hint("choose another name")
+                        .said(format!("Found reserved tagnames in tags: ['{word}'], {advice}")),
+                );
             }
         }
         Keywords { when: listed(given(map, "when")), tags, vars, others }
@@ -345,10 +399,13 @@ impl Reader<'_> {
         let mut vars = Vars::new();
         for (key, value) in node.as_map().unwrap_or_default() {
             match key.as_str() {
-                Some(name) if is_variable_name(name) => vars.push((name.to_string(), value.clone())),
+                Some(name) if is_variable_name(name) => {
+                    vars.push((name.to_string(), value.clone()))
+                }
                 _ => {
                     let name = key.as_str().map(|s| format!(" `{s}`")).unwrap_or_default();
-                    let error = Diagnostic::input(format!("invalid variable name{name}")).at(key.place());
+                    let error =
+                        Diagnostic::input(format!("invalid variable name{name}")).at(key.place());
                     self.error(error.hint("a name has letters, digits and underscores, and does not start with a digit"));
                 }
             }
@@ -357,14 +414,17 @@ impl Reader<'_> {
     }
 }
 
-/// Returns one node per tag of a `tags` value, splitting strings at commas unless they are templates.
+/// Returns one node per tag of a `tags` value, splitting strings at commas unless they are
+/// templates.
 fn tags(node: Option<Node>) -> Vec<Node> {
     let mut tags = Vec::new();
     for node in listed(node) {
         match node.as_str() {
             Some(text) if text.contains(',') && !is_template(text) => {
                 let parts = text.split(',').map(str::trim).filter(|part| !part.is_empty());
-                tags.extend(parts.map(|part| Node::new(node.place().clone(), Data::Str(part.into()))));
+                tags.extend(
+                    parts.map(|part| Node::new(node.place().clone(), Data::Str(part.into()))),
+                );
             }
             _ => tags.push(node),
         }

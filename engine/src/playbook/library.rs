@@ -20,7 +20,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 /// tasks are four levels below the playbook.
 const MAX_ANCESTOR_DIRS: usize = 6;
 /// Extensions of documentation and generated files, which are never modules.
-const NON_MODULE_EXTENSIONS: [&str; 10] = ["md", "txt", "rst", "pyc", "yml", "yaml", "json", "ini", "bak", "swp"];
+const NON_MODULE_EXTENSIONS: [&str; 10] =
+    ["md", "txt", "rst", "pyc", "yml", "yaml", "json", "ini", "bak", "swp"];
 
 /// Finds the file of an external module. The directories in `first` are searched before those
 /// derived from the task file `near`.
@@ -28,8 +29,14 @@ pub fn find(name: &str, first: &[PathBuf], near: &Path) -> Option<PathBuf> {
     find_among(name, first, near, &global_collections())
 }
 
-/// Finds the file of an external module as `find` does, also searching `collections` for a short name.
-pub fn find_among(name: &str, first: &[PathBuf], near: &Path, collections: &[String]) -> Option<PathBuf> {
+/// Finds the file of an external module as `find` does, also searching `collections` for a short
+/// name.
+pub fn find_among(
+    name: &str,
+    first: &[PathBuf],
+    near: &Path,
+    collections: &[String],
+) -> Option<PathBuf> {
     let plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '.' | '-');
     if name.is_empty() || name.starts_with('.') || !name.chars().all(plain) {
         return None;
@@ -37,19 +44,37 @@ pub fn find_among(name: &str, first: &[PathBuf], near: &Path, collections: &[Str
     if let Some(short) = name.strip_prefix(REPLACED) {
         return used_folders().iter().find_map(|folder| find_module_file(folder, short));
     }
-    let builtin = name.strip_prefix("ansible.builtin.").or_else(|| name.strip_prefix("ansible.legacy."));
+    let builtin =
+        name.strip_prefix("ansible.builtin.").or_else(|| name.strip_prefix("ansible.legacy."));
     if builtin.is_none() && name.split('.').count() > 2 {
         return routed_in_collection(name, near).or_else(|| {
             let inside = installed()?.package.parent()?.join("ansible_collections/site.yml");
-            in_collection(&redirects::follow(&redirects::MODULES, name, std::slice::from_ref(&inside)).ok()?.name, &inside)
+            in_collection(
+                &redirects::follow(&redirects::MODULES, name, std::slice::from_ref(&inside))
+                    .ok()?
+                    .name,
+                &inside,
+            )
         });
     }
     let name = builtin.unwrap_or(name);
-    let in_used = || collections.iter().find_map(|collection| routed_in_collection(&format!("{collection}.{name}"), near));
-    folders(first, near).iter().find_map(|folder| find_module_file(folder, name)).or_else(in_used).or_else(|| {
-        let installed = installed()?.package.join("modules").join(format!("{name}.py"));
-        if installed.is_file() { Some(installed) } else { find_among(redirects::moved(name)?, first, near, collections) }
-    })
+    let in_used = || {
+        collections
+            .iter()
+            .find_map(|collection| routed_in_collection(&format!("{collection}.{name}"), near))
+    };
+    folders(first, near)
+        .iter()
+        .find_map(|folder| find_module_file(folder, name))
+        .or_else(in_used)
+        .or_else(|| {
+            let installed = installed()?.package.join("modules").join(format!("{name}.py"));
+            if installed.is_file() {
+                Some(installed)
+            } else {
+                find_among(redirects::moved(name)?, first, near, collections)
+            }
+        })
 }
 
 /// Returns installation instructions for the collection of a module or role
@@ -57,9 +82,9 @@ pub fn find_among(name: &str, first: &[PathBuf], near: &Path, collections: &[Str
 pub(super) fn how_to_install_collection(name: &str, near: &Path) -> Option<String> {
     let (end, _) = name.match_indices('.').nth(1)?;
     let collection = &name[..end];
-    let is_there = collection.starts_with("ansible.builtin") || collection.starts_with("ansible.legacy") || {
-        collection_folders(collection, near).iter().any(|folder| folder.is_dir())
-    };
+    let is_there = collection.starts_with("ansible.builtin")
+        || collection.starts_with("ansible.legacy")
+        || { collection_folders(collection, near).iter().any(|folder| folder.is_dir()) };
     if is_there { None } else { requirements::how_to_install(Kind::Collection, collection, near) }
 }
 
@@ -68,15 +93,19 @@ const REPLACED: &str = "library.";
 /// The name prefix for a built-in module that is overridden by a Python action plugin.
 pub(super) const REPLACED_BY_ACTION: &str = "action.";
 /// Actions that determine a play's tasks and cannot be overridden.
-const NON_OVERRIDABLE_ACTIONS: [&str; 7] = ["import_role", "import_tasks", "include", "include_role", "include_tasks", "meta", "set_fact"];
+const NON_OVERRIDABLE_ACTIONS: [&str; 7] =
+    ["import_role", "import_tasks", "include", "include_role", "include_tasks", "meta", "set_fact"];
 /// Modules that run partly on the controller, and so cannot be overridden by a module file.
-const PARTLY_CONTROLLER_MODULES: [&str; 6] = ["assemble", "binary", "copy", "synchronize", "unarchive", "uri"];
+const PARTLY_CONTROLLER_MODULES: [&str; 6] =
+    ["assemble", "binary", "copy", "synchronize", "unarchive", "uri"];
 
 /// Cached file names in the module directories, keyed by the number of playbooks and roles loaded.
-static MODULE_FILE_NAMES: Mutex<BTreeMap<usize, Arc<BTreeSet<String>>>> = Mutex::new(BTreeMap::new());
+static MODULE_FILE_NAMES: Mutex<BTreeMap<usize, Arc<BTreeSet<String>>>> =
+    Mutex::new(BTreeMap::new());
 
-/// Returns the task with its module name resolved: to a user's module or action plugin that overrides a built-in one (never for
-/// `ansible.builtin.NAME`), or to where a collection redirects it.
+/// Returns the task with its module name resolved: to a user's module or action plugin that
+/// overrides a built-in one (never for `ansible.builtin.NAME`), or to where a collection redirects
+/// it.
 pub fn meant(task: &Arc<Task>) -> Arc<Task> {
     meant_among(task, &global_collections())
 }
@@ -85,37 +114,54 @@ pub fn meant(task: &Arc<Task>) -> Arc<Task> {
 pub fn meant_among(task: &Arc<Task>, collections: &[String]) -> Arc<Task> {
     let module = &task.action.module;
     let elsewhere = || {
-        let full = sent(module, &task.path, collections).filter(|_| !known_module(module) && find(module, &[], &task.path).is_none())?;
+        let full = sent(module, &task.path, collections)
+            .filter(|_| !known_module(module) && find(module, &[], &task.path).is_none())?;
         Some(routes::meaning(&full, &task.path).ok()?.module.name)
     };
-    let Some(module) = replacement(module, collections).or_else(elsewhere) else { return task.clone() };
+    let Some(module) = replacement(module, collections).or_else(elsewhere) else {
+        return task.clone();
+    };
     let mut meant = Task::clone(task);
-    meant.name.get_or_insert_with(|| Node::new(task.action.place.clone(), Data::Str(task.action.module.as_str().into())));
+    meant.name.get_or_insert_with(|| {
+        Node::new(task.action.place.clone(), Data::Str(task.action.module.as_str().into()))
+    });
     meant.action.module = module;
     Arc::new(meant)
 }
 
-/// Returns `action.NAME` or `library.NAME` if a user's action plugin or module overrides the built-in module `name`.
+/// Returns `action.NAME` or `library.NAME` if a user's action plugin or module overrides the
+/// built-in module `name`.
 fn replacement(name: &str, collections: &[String]) -> Option<String> {
     let short = name.strip_prefix("ansible.legacy.").unwrap_or(name);
-    if !short.contains('.') && !NON_OVERRIDABLE_ACTIONS.contains(&short) && known_module(name) && action_among(short, collections).is_some()
+    if !short.contains('.')
+        && !NON_OVERRIDABLE_ACTIONS.contains(&short)
+        && known_module(name)
+        && action_among(short, collections).is_some()
     {
         return Some(format!("{REPLACED_BY_ACTION}{short}"));
     }
-    if short.contains('.') || PARTLY_CONTROLLER_MODULES.contains(&short) || controller_action(name).is_some() || !known_module(name) {
+    if short.contains('.')
+        || PARTLY_CONTROLLER_MODULES.contains(&short)
+        || controller_action(name).is_some()
+        || !known_module(name)
+    {
         return None;
     }
     let key = plugins::bases().len();
     let known = MODULE_FILE_NAMES.lock().unwrap_or_else(PoisonError::into_inner).get(&key).cloned();
     let names = known.unwrap_or_else(|| {
-        let files = used_folders().into_iter().flat_map(|folder| std::fs::read_dir(folder).into_iter().flatten().flatten());
-        let stems = files.filter_map(|file| Some(file.path().file_stem()?.to_string_lossy().into_owned()));
+        let files = used_folders()
+            .into_iter()
+            .flat_map(|folder| std::fs::read_dir(folder).into_iter().flatten().flatten());
+        let stems =
+            files.filter_map(|file| Some(file.path().file_stem()?.to_string_lossy().into_owned()));
         let names = Arc::new(stems.collect::<BTreeSet<_>>());
         MODULE_FILE_NAMES.lock().unwrap_or_else(PoisonError::into_inner).insert(key, names.clone());
         names
     });
-    (names.contains(short) && used_folders().iter().any(|folder| find_module_file(folder, short).is_some()))
-        .then(|| format!("{REPLACED}{short}"))
+    (names.contains(short)
+        && used_folders().iter().any(|folder| find_module_file(folder, short).is_some()))
+    .then(|| format!("{REPLACED}{short}"))
 }
 
 /// Returns a module's name without the `library.` or `action.` prefix that marks an override.
@@ -148,7 +194,9 @@ fn use_collection(name: String) {
 /// Makes every play search the collection that contains a playbook, if any, so that the playbook
 /// and its roles can call that collection's modules by short name.
 pub(crate) fn use_collection_around(playbook: &Path) {
-    if let Some((namespace, name)) = std::path::absolute(playbook).ok().and_then(|path| collection_of(&path)) {
+    if let Some((namespace, name)) =
+        std::path::absolute(playbook).ok().and_then(|path| collection_of(&path))
+    {
         use_collection(format!("{namespace}.{name}"));
     }
 }
@@ -162,8 +210,9 @@ pub(crate) fn collection_of(file: &Path) -> Option<(String, String)> {
     (parts.len() > at + 3).then(|| part(at + 1).zip(part(at + 2))).flatten()
 }
 
-/// Returns the collections that short names of modules, actions and groups are looked up in, in order: those of the nearest `collections`
-/// keyword, then those of the whole process. `ansible.builtin` needs no entry.
+/// Returns the collections that short names of modules, actions and groups are looked up in, in
+/// order: those of the nearest `collections` keyword, then those of the whole process.
+/// `ansible.builtin` needs no entry.
 pub fn searched_collections(keyword: Option<&Node>) -> Vec<String> {
     let mut all = named_collections(keyword);
     all.extend(global_collections());
@@ -173,8 +222,16 @@ pub fn searched_collections(keyword: Option<&Node>) -> Vec<String> {
 /// Returns the valid names in a `collections` keyword, except those in the `ansible` namespace.
 fn named_collections(keyword: Option<&Node>) -> Vec<String> {
     let one = keyword.filter(|node| node.as_str().is_some());
-    let names = keyword.and_then(Node::as_list).unwrap_or_default().iter().chain(one).filter_map(Node::as_str);
-    names.filter(|name| name.split('.').count() == 2 && !name.starts_with("ansible.")).map(str::to_owned).collect()
+    let names = keyword
+        .and_then(Node::as_list)
+        .unwrap_or_default()
+        .iter()
+        .chain(one)
+        .filter_map(Node::as_str);
+    names
+        .filter(|name| name.split('.').count() == 2 && !name.starts_with("ansible."))
+        .map(str::to_owned)
+        .collect()
 }
 
 /// Process-wide module directories added by options and configuration.
@@ -206,8 +263,10 @@ fn folders(first: &[PathBuf], near: &Path) -> Vec<PathBuf> {
 /// Returns the module directories of the loaded playbooks and roles in load order, followed by the
 /// configured ones.
 fn used_folders() -> Vec<PathBuf> {
-    let mut folders: Vec<PathBuf> = plugins::bases().into_iter().map(|base| base.join("library")).collect();
-    folders.extend(EXTRA_MODULE_DIRS.lock().unwrap_or_else(PoisonError::into_inner).iter().cloned());
+    let mut folders: Vec<PathBuf> =
+        plugins::bases().into_iter().map(|base| base.join("library")).collect();
+    folders
+        .extend(EXTRA_MODULE_DIRS.lock().unwrap_or_else(PoisonError::into_inner).iter().cloned());
     folders.extend(home().map(|home| home.join(".ansible/plugins/modules")));
     folders.push("/usr/share/ansible/plugins/modules".into());
     folders
@@ -215,11 +274,16 @@ fn used_folders() -> Vec<PathBuf> {
 
 /// Finds the module `name` in a directory: a file with that name and any extension, or none.
 fn find_module_file(folder: &Path, name: &str) -> Option<PathBuf> {
-    let mut found: Vec<PathBuf> = std::fs::read_dir(folder).ok()?.flatten().map(|entry| entry.path()).collect();
+    let mut found: Vec<PathBuf> =
+        std::fs::read_dir(folder).ok()?.flatten().map(|entry| entry.path()).collect();
     found.retain(|path| {
-        let ending = path.extension().map(|ending| ending.to_string_lossy().into_owned()).unwrap_or_default();
+        let ending = path
+            .extension()
+            .map(|ending| ending.to_string_lossy().into_owned())
+            .unwrap_or_default();
         let whole = path.file_name().is_some_and(|file| file == name);
-        let stem = path.file_stem().is_some_and(|stem| stem == name) && !NON_MODULE_EXTENSIONS.contains(&ending.as_str());
+        let stem = path.file_stem().is_some_and(|stem| stem == name)
+            && !NON_MODULE_EXTENSIONS.contains(&ending.as_str());
         (whole || stem) && path.is_file()
     });
     found.sort();
@@ -229,12 +293,13 @@ fn find_module_file(folder: &Path, name: &str) -> Option<PathBuf> {
 /// Finds the file of a module by its fully qualified name, following the redirects of collections.
 fn routed_in_collection(name: &str, near: &Path) -> Option<PathBuf> {
     let near_files = [near.to_path_buf()];
-    [&["modules"][..], &redirects::MODULES]
-        .iter()
-        .find_map(|keys| in_collection(&redirects::follow(keys, name, &near_files).ok()?.name, near))
+    [&["modules"][..], &redirects::MODULES].iter().find_map(|keys| {
+        in_collection(&redirects::follow(keys, name, &near_files).ok()?.name, near)
+    })
 }
 
-/// Finds the file of a module by its fully qualified name in its collection's `plugins/modules`, without following redirects.
+/// Finds the file of a module by its fully qualified name in its collection's `plugins/modules`,
+/// without following redirects.
 fn in_collection(name: &str, near: &Path) -> Option<PathBuf> {
     let mut parts: Vec<&str> = name.split('.').collect();
     let module = parts.pop()?;
@@ -252,7 +317,8 @@ pub fn action(name: &str) -> Option<Plugin> {
     action_among(name, &global_collections())
 }
 
-/// Finds the Python action plugin for a task's module name as `action` does, also searching `collections` for a short name.
+/// Finds the Python action plugin for a task's module name as `action` does, also searching
+/// `collections` for a short name.
 pub fn action_among(name: &str, collections: &[String]) -> Option<Plugin> {
     let name = name.strip_prefix(REPLACED_BY_ACTION).unwrap_or(name);
     // An installed Ansible never overrides a built-in action.
@@ -261,15 +327,19 @@ pub fn action_among(name: &str, collections: &[String]) -> Option<Plugin> {
         true => routes::action(name),
         false => plugins::find(plugins::Kind::Action, name, native).ok().flatten(),
     };
-    let in_used = || collections.iter().find_map(|collection| find(&format!("{collection}.{name}")));
+    let in_used =
+        || collections.iter().find_map(|collection| find(&format!("{collection}.{name}")));
     let moved = || if native { None } else { find(redirects::moved(name)?) };
     find(name).or_else(in_used).or_else(moved)
 }
 
 /// Returns true if `name` resolves to a Python action plugin that declares `supports_raw_params`.
 pub(crate) fn takes_free_text(name: &str, collections: &[String]) -> bool {
-    let says_so = |text: String| text.lines().any(|line| line.trim().replace(' ', "") == "supports_raw_params=True");
-    action_among(name, collections).is_some_and(|plugin| std::fs::read_to_string(plugin.path).is_ok_and(says_so))
+    let says_so = |text: String| {
+        text.lines().any(|line| line.trim().replace(' ', "") == "supports_raw_params=True")
+    };
+    action_among(name, collections)
+        .is_some_and(|plugin| std::fs::read_to_string(plugin.path).is_ok_and(says_so))
 }
 
 /// Returns true if a task may call this name: a module or action file exists for it, or a
@@ -278,7 +348,8 @@ pub fn has(name: &str, near: &Path) -> bool {
     has_among(name, near, &global_collections())
 }
 
-/// Returns true if an external module, an action plugin or a redirect exists for this name, also searching `collections` for a short name.
+/// Returns true if an external module, an action plugin or a redirect exists for this name, also
+/// searching `collections` for a short name.
 pub fn has_among(name: &str, near: &Path, collections: &[String]) -> bool {
     find_among(name, &[], near, collections).is_some()
         || action_among(name, collections).is_some()
@@ -286,10 +357,15 @@ pub fn has_among(name: &str, near: &Path, collections: &[String]) -> bool {
         || sent(name, near, collections).is_some()
 }
 
-/// Returns `collection.name` for the first of these collections that has a redirect for the short module name.
+/// Returns `collection.name` for the first of these collections that has a redirect for the short
+/// module name.
 fn sent(name: &str, near: &Path, collections: &[String]) -> Option<String> {
-    let full = collections.iter().filter(|_| !name.contains('.')).map(|collection| format!("{collection}.{name}"));
-    full.into_iter().find(|full| redirects::is_routed(&redirects::MODULES, full, &[near.to_path_buf()]))
+    let full = collections
+        .iter()
+        .filter(|_| !name.contains('.'))
+        .map(|collection| format!("{collection}.{name}"));
+    full.into_iter()
+        .find(|full| redirects::is_routed(&redirects::MODULES, full, &[near.to_path_buf()]))
 }
 
 #[cfg(test)]
@@ -304,7 +380,8 @@ mod tests {
             ("/x/ansible_collections/acme/site.yml", None),
             ("/x/collections/acme/tools/site.yml", None),
         ] {
-            let found = collection_of(Path::new(path)).map(|(namespace, name)| format!("{namespace}.{name}"));
+            let found = collection_of(Path::new(path))
+                .map(|(namespace, name)| format!("{namespace}.{name}"));
             assert_eq!(found.as_deref(), expected, "{path}");
         }
     }
@@ -322,7 +399,8 @@ mod tests {
         let collected = put("collections/ansible_collections/ns/col/plugins/modules/mod.py");
         put("library/wave.md");
         let own_module = put("src/plugins/modules/mine.py");
-        std::fs::write(put("src/galaxy.yml"), "namespace: my\nname: own\nversion: 1.0.0\n").expect("written");
+        std::fs::write(put("src/galaxy.yml"), "namespace: my\nname: own\nversion: 1.0.0\n")
+            .expect("written");
         let tasks = dir.path().join("roles/r/tasks/main.yml");
         assert_eq!(find("greet", &[], &tasks), Some(own.clone()));
         assert_eq!(find("wave", &[], &tasks), Some(shared.clone()));

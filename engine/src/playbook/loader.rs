@@ -46,9 +46,18 @@ impl Loader {
         let folder = playbook.parent().unwrap_or(Path::new(""));
         language::plugins::near(folder);
         for (kind, what) in UNSUPPORTED_PLUGINS {
-            let files = std::fs::read_dir(folder.join(kind)).into_iter().flatten().flatten().map(|entry| entry.path());
-            if let Some(file) = files.filter(|path| path.extension().is_some_and(|ending| ending == "py")).min() {
-                self.files.warn(Diagnostic::input(format!("`{}` is not used: {what} of plugins are left out", file.display())));
+            let files = std::fs::read_dir(folder.join(kind))
+                .into_iter()
+                .flatten()
+                .flatten()
+                .map(|entry| entry.path());
+            if let Some(file) =
+                files.filter(|path| path.extension().is_some_and(|ending| ending == "py")).min()
+            {
+                self.files.warn(Diagnostic::input(format!(
+                    "`{}` is not used: {what} of plugins are left out",
+                    file.display()
+                )));
             }
         }
     }
@@ -135,7 +144,9 @@ impl Loader {
     /// Warns about a variable that shadows a keyword or function.
     pub fn warn_if_reserved(&self, name: &str, place: &Place) {
         if super::keywords::is_reserved(name) {
-            self.files.warn(Diagnostic::input(format!("Found variable using reserved name '{name}'")).at(place));
+            self.files.warn(
+                Diagnostic::input(format!("Found variable using reserved name '{name}'")).at(place),
+            );
         }
     }
 

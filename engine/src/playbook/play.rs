@@ -10,7 +10,8 @@ use std::sync::Arc;
 
 const ORDERS: &[&str] = &["inventory", "reverse_inventory", "sorted", "reverse_sorted", "shuffle"];
 
-const PROMPT: &[&str] = &["name", "prompt", "default", "private", "confirm", "encrypt", "salt_size", "salt", "unsafe"];
+const PROMPT: &[&str] =
+    &["name", "prompt", "default", "private", "confirm", "encrypt", "salt_size", "salt", "unsafe"];
 
 impl Reader<'_> {
     /// Parses the plays of a playbook.
@@ -35,10 +36,17 @@ impl Reader<'_> {
 
     fn play_item(&mut self, node: &Node) -> Option<PlayItem> {
         if node.as_map().is_none() {
-            self.error(Diagnostic::input(format!("a play must be a dictionary, not {}", kind(node))).at(node.place()));
+            self.error(
+                Diagnostic::input(format!("a play must be a dictionary, not {}", kind(node)))
+                    .at(node.place()),
+            );
             return None;
         }
-        let names = ["import_playbook", "ansible.builtin.import_playbook", "ansible.legacy.import_playbook"];
+        let names = [
+            "import_playbook",
+            "ansible.builtin.import_playbook",
+            "ansible.legacy.import_playbook",
+        ];
         // `include` is the old name of `import_playbook`, unless the entry has `hosts` and so is a
         // play.
         let older = node.get("include").filter(|_| node.get("hosts").is_none());
@@ -51,7 +59,11 @@ impl Reader<'_> {
                 self.error(Diagnostic::input("`import_playbook` names no file").at(file.place()));
             }
             let keywords = Arc::new(self.keywords(node));
-            return Some(PlayItem::Import(PlaybookImport { place: node.place().clone(), file: file.clone(), keywords }));
+            return Some(PlayItem::Import(PlaybookImport {
+                place: node.place().clone(),
+                file: file.clone(),
+                keywords,
+            }));
         }
         self.play(node).map(|play| PlayItem::Play(Arc::new(play)))
     }
@@ -61,7 +73,8 @@ impl Reader<'_> {
         self.check_order(node);
         self.files.note_collections(node);
         if let (Some(user), Some(_)) = (node.get("user"), node.get("remote_user")) {
-            let error = Diagnostic::input("a play has `user` or `remote_user`, not both").at(user.place());
+            let error =
+                Diagnostic::input("a play has `user` or `remote_user`, not both").at(user.place());
             let said = "both 'user' and 'remote_user' are set for this play. The use of 'user' is deprecated, and should be removed";
             self.error(error.hint("`user` is the older name: keep `remote_user`").said(said));
         }
@@ -101,9 +114,15 @@ impl Reader<'_> {
     fn hosts(&mut self, node: &Node) -> Option<Node> {
         let Some(hosts) = node.get("hosts") else {
             let mut error = Diagnostic::input("the play has no `hosts`").at(node.place());
-            let module = node.as_map()?.iter().filter_map(|(key, _)| key.as_str()).find(|key| known_module(key));
+            let module = node
+                .as_map()?
+                .iter()
+                .filter_map(|(key, _)| key.as_str())
+                .find(|key| known_module(key));
             error = match module {
-                Some(module) => error.hint(format!("a task with `{module}` stands under `tasks` of a play")),
+                Some(module) => {
+                    error.hint(format!("a task with `{module}` stands under `tasks` of a play"))
+                }
                 None => error.hint("say on which hosts it runs, e.g. `hosts: all`"),
             };
             self.error(error);
@@ -115,9 +134,18 @@ impl Reader<'_> {
             None => plain(hosts),
         };
         if !fits {
-            let found = if hosts.is_null() { "nothing".to_string() } else { format!("this {}", hosts.type_name()) };
-            let error = Diagnostic::input(format!("`hosts` must be a pattern or a list of patterns, not {found}")).at(hosts.place());
-            let empty = hosts.is_null() || hosts.as_list().is_some_and(<[Node]>::is_empty) || hosts.as_str() == Some("");
+            let found = if hosts.is_null() {
+                "nothing".to_string()
+            } else {
+                format!("this {}", hosts.type_name())
+            };
+            let error = Diagnostic::input(format!(
+                "`hosts` must be a pattern or a list of patterns, not {found}"
+            ))
+            .at(hosts.place());
+            let empty = hosts.is_null()
+                || hosts.as_list().is_some_and(<[Node]>::is_empty)
+                || hosts.as_str() == Some("");
             let said = "Hosts list cannot be empty. Please check your playbook";
             self.error(if empty { error.said(said) } else { error });
         }
@@ -127,25 +155,35 @@ impl Reader<'_> {
     /// Reports a play's `order` if it is neither a known value nor a template.
     fn check_order(&mut self, node: &Node) {
         let Some(order) = node.get("order") else { return };
-        if let Some(text) = order.as_str().filter(|text| !is_template(text) && !ORDERS.contains(text)) {
-            let error = Diagnostic::input(format!("`order` must be one of {}, not `{text}`", ORDERS.join(", "))).at(order.place());
+        if let Some(text) =
+            order.as_str().filter(|text| !is_template(text) && !ORDERS.contains(text))
+        {
+            let error = Diagnostic::input(format!(
+                "`order` must be one of {}, not `{text}`",
+                ORDERS.join(", ")
+            ))
+            .at(order.place());
             self.error(error.nearest(text, ORDERS.iter().copied()));
         }
     }
 
-    /// Returns the entries of a play's `vars_prompt`, and records errors for missing names and unknown keys.
+    /// Returns the entries of a play's `vars_prompt`, and records errors for missing names and
+    /// unknown keys.
     fn prompts(&mut self, node: &Node) -> Vec<Node> {
         let prompts = listed(given(node, "vars_prompt"));
         for prompt in &prompts {
             if prompt.get("name").is_none_or(Node::is_null) {
-                let error = Diagnostic::input("an entry of `vars_prompt` needs the key `name`").at(prompt.place());
+                let error = Diagnostic::input("an entry of `vars_prompt` needs the key `name`")
+                    .at(prompt.place());
                 self.error(error.said("Invalid vars_prompt data structure, missing 'name' key"));
             }
             for (key, _) in prompt.as_map().unwrap_or_default() {
                 let name = key.as_str().unwrap_or_default();
                 if !PROMPT.contains(&name) {
-                    let error =
-                        Diagnostic::input(format!("Invalid vars_prompt data structure, found unsupported key '{name}'")).at(key.place());
+                    let error = Diagnostic::input(format!(
+                        "Invalid vars_prompt data structure, found unsupported key '{name}'"
+                    ))
+                    .at(key.place());
                     self.error(error.nearest(name, PROMPT.iter().copied()));
                 }
             }
@@ -159,31 +197,53 @@ impl Reader<'_> {
         list.iter().filter_map(|node| self.role_use(node)).collect()
     }
 
-    /// Parses one entry of `roles` or `dependencies`: a name, or a dictionary with keywords and parameters.
+    /// Parses one entry of `roles` or `dependencies`: a name, or a dictionary with keywords and
+    /// parameters.
     fn role_use(&mut self, node: &Node) -> Option<RoleUse> {
         let place = node.place().clone();
         if let Some(old) = node.as_str().filter(|text| text.contains(',') && !is_template(text)) {
             let error = Diagnostic::input(format!("`{old}` is no role's name")).at(&place);
-            self.error(error.hint("write `role: NAME`").said(format!("Invalid old style role requirement: {old}")));
+            self.error(
+                error
+                    .hint("write `role: NAME`")
+                    .said(format!("Invalid old style role requirement: {old}")),
+            );
             return None;
         }
         if let Data::Str(_) | Data::Int(_) = node.data() {
-            return Some(RoleUse { place, name: node.clone(), keywords: Arc::new(Keywords::default()), params: Vec::new() });
+            return Some(RoleUse {
+                place,
+                name: node.clone(),
+                keywords: Arc::new(Keywords::default()),
+                params: Vec::new(),
+            });
         }
         let Some(pairs) = node.as_map() else {
-            self.error(Diagnostic::input(format!("a role must be a name or a dictionary, not {}", kind(node))).at(&place));
+            self.error(
+                Diagnostic::input(format!(
+                    "a role must be a name or a dictionary, not {}",
+                    kind(node)
+                ))
+                .at(&place),
+            );
             return None;
         };
         let Some(name) = given(node, "role").or_else(|| given(node, "name")) else {
-            self.error(Diagnostic::input("the role has no name").at(&place).hint("name it with `role:`"));
+            self.error(
+                Diagnostic::input("the role has no name").at(&place).hint("name it with `role:`"),
+            );
             return None;
         };
         let mut params = Vec::new();
         for (key, value) in pairs {
             match key.as_str() {
-                Some(keyword) if super::keywords::find(keyword, Owner::Role).is_some() => self.check_shape(keyword, value, Owner::Role),
+                Some(keyword) if super::keywords::find(keyword, Owner::Role).is_some() => {
+                    self.check_shape(keyword, value, Owner::Role)
+                }
                 Some(param) => params.push((param.to_string(), value.clone())),
-                None => self.error(Diagnostic::input("a key of a role must be text").at(key.place())),
+                None => {
+                    self.error(Diagnostic::input("a key of a role must be text").at(key.place()))
+                }
             }
         }
         Some(RoleUse { place, name, keywords: Arc::new(self.keywords(node)), params })

@@ -26,13 +26,15 @@ impl<'a> Reader<'a> {
 
     /// Warns about `include`, which was removed in Ansible 2.16.
     pub(super) fn outdated_include(&self, node: &Node, instead: &str) {
-        let warning = Diagnostic::input("`include` is outdated: Ansible has it no more since 2.16").at(node.place());
+        let warning = Diagnostic::input("`include` is outdated: Ansible has it no more since 2.16")
+            .at(node.place());
         self.files.warn(warning.hint(format!("write `{instead}` instead")));
     }
 
     /// Returns the value, or all errors in source order.
     pub(super) fn finish<T>(mut self, value: T) -> Result<T, Vec<Diagnostic>> {
-        self.errors.sort_by_key(|error| error.place.as_ref().map(|place| (place.line, place.column)));
+        self.errors
+            .sort_by_key(|error| error.place.as_ref().map(|place| (place.line, place.column)));
         if self.errors.is_empty() { Ok(value) } else { Err(self.errors) }
     }
 

@@ -11,13 +11,15 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// The default roles path of ansible-core.
-pub const ROLES_PATH: &[&str] = &["~/.ansible/roles", "/usr/share/ansible/roles", "/etc/ansible/roles"];
+pub const ROLES_PATH: &[&str] =
+    &["~/.ansible/roles", "/usr/share/ansible/roles", "/etc/ansible/roles"];
 
 /// The file extensions tried in a role's directories, in order.
 const EXTENSIONS: &[&str] = &[".yml", ".yaml", ".json", ""];
 
 /// The valid keys of `meta/main`. Other keys are ignored with a warning.
-const META_KEYS: &[&str] = &["allow_duplicates", "dependencies", "galaxy_info", "argument_specs", "collections"];
+const META_KEYS: &[&str] =
+    &["allow_duplicates", "dependencies", "galaxy_info", "argument_specs", "collections"];
 
 /// A role's files. Task files other than `main` are read on demand with [`Role::tasks`].
 #[derive(Debug, Clone)]
@@ -34,7 +36,8 @@ pub struct Role {
     pub dependencies: Vec<RoleUse>,
     /// `meta/main`: `allow_duplicates`.
     pub allow_duplicates: bool,
-    /// `meta/main`: `collections`, which the role's tasks search. They do not search those of the play.
+    /// `meta/main`: `collections`, which the role's tasks search. They do not search those of the
+    /// play.
     pub collections: Option<Node>,
     /// `meta/argument_specs` or `argument_specs` in `meta/main`, as written.
     pub argument_specs: Option<Node>,
@@ -85,11 +88,22 @@ impl Role {
     pub fn file(&self, kind: &str, from: &str) -> Result<Option<PathBuf>> {
         match existing_paths(&self.path.join(kind), from).into_iter().find(|path| path.is_file()) {
             None if from != "main" => Err(self.missing_file_error(kind, from)),
-            Some(path) if may_escape_directory(from) && !path.canonicalize().is_ok_and(|path| path.starts_with(whole(&self.path))) => {
-                let error = Diagnostic::input(format!("role `{}` has no `{kind}/{from}`: that leads out of the role", self.name));
+            Some(path)
+                if may_escape_directory(from)
+                    && !path
+                        .canonicalize()
+                        .is_ok_and(|path| path.starts_with(whole(&self.path))) =>
+            {
+                let error = Diagnostic::input(format!(
+                    "role `{}` has no `{kind}/{from}`: that leads out of the role",
+                    self.name
+                ));
                 let folder = self.path.join(kind);
-                let why = format!("as it is not inside the expected role path: '{}'", folder.display());
-                Err(Box::new(error.said(format!("Failed to find '{from}' for role '{}' {why}", self.name))))
+                let why =
+                    format!("as it is not inside the expected role path: '{}'", folder.display());
+                Err(Box::new(
+                    error.said(format!("Failed to find '{from}' for role '{}' {why}", self.name)),
+                ))
             }
             found => Ok(found),
         }
@@ -147,11 +161,14 @@ impl Role {
             self.argument_specs = meta.get("argument_specs").cloned();
             reader.finish_with_first(())?;
         }
-        let specs = existing_paths(&self.path.join("meta"), "argument_specs").into_iter().find(|path| path.is_file());
+        let specs = existing_paths(&self.path.join("meta"), "argument_specs")
+            .into_iter()
+            .find(|path| path.is_file());
         if let Some(path) = specs
             && let Some(document) = self.files.document(&path)?
         {
-            self.argument_specs = document.get("argument_specs").cloned().or(self.argument_specs.take());
+            self.argument_specs =
+                document.get("argument_specs").cloned().or(self.argument_specs.take());
         }
         Ok(())
     }
@@ -161,31 +178,49 @@ impl Reader<'_> {
     /// Parses the `dependencies` of a role's `meta/main`, and warns of unknown keys in that file.
     fn dependencies(&mut self, meta: &Node) -> Vec<RoleUse> {
         let Some(pairs) = meta.as_map() else {
-            self.error(Diagnostic::input(format!("a role's `meta/main` must be a dictionary, not {}", kind(meta))).at(meta.place()));
+            self.error(
+                Diagnostic::input(format!(
+                    "a role's `meta/main` must be a dictionary, not {}",
+                    kind(meta)
+                ))
+                .at(meta.place()),
+            );
             return Vec::new();
         };
         for (key, _) in pairs {
             let name = key.as_str().unwrap_or_default();
             if !META_KEYS.contains(&name) {
-                let warning = Diagnostic::input(format!("a role's `meta/main` has no key `{name}`")).at(key.place());
+                let warning =
+                    Diagnostic::input(format!("a role's `meta/main` has no key `{name}`"))
+                        .at(key.place());
                 self.files.warn(warning.nearest(name, META_KEYS.iter().copied()));
             }
         }
         let list = meta.get("dependencies").filter(|list| !list.is_null());
         if let Some(other) = list.filter(|list| list.as_list().is_none()) {
-            self.error(Diagnostic::input(format!("`dependencies` must be a list, not {}", kind(other))).at(other.place()));
+            self.error(
+                Diagnostic::input(format!("`dependencies` must be a list, not {}", kind(other)))
+                    .at(other.place()),
+            );
         }
         self.role_uses(list)
     }
 
     fn allow_duplicates(&mut self, meta: &Node) -> bool {
-        let Some(flag) = meta.get("allow_duplicates").filter(|flag| !flag.is_null()) else { return false };
+        let Some(flag) = meta.get("allow_duplicates").filter(|flag| !flag.is_null()) else {
+            return false;
+        };
         match flag.data() {
             Data::Bool(yes) => *yes,
-            Data::Str(text) => matches!(text.trim().to_ascii_lowercase().as_str(), "yes" | "true" | "on" | "1" | "y" | "t"),
+            Data::Str(text) => matches!(
+                text.trim().to_ascii_lowercase().as_str(),
+                "yes" | "true" | "on" | "1" | "y" | "t"
+            ),
             Data::Int(number) => *number == 1,
             _ => {
-                self.error(Diagnostic::input("`allow_duplicates` must be a boolean").at(flag.place()));
+                self.error(
+                    Diagnostic::input("`allow_duplicates` must be a boolean").at(flag.place()),
+                );
                 false
             }
         }
@@ -198,7 +233,11 @@ pub(super) fn task_file(files: &Files, path: &Path, owner: Owner) -> Result<Vec<
     if document.as_list().is_none() {
         let what = format!("a file of tasks must be a list, not {}", kind(&document));
         let error = Diagnostic::input(what).at(document.place());
-        return Err(Box::new(if document.as_map().is_some() { error.hint("start each task with `- `") } else { error }));
+        return Err(Box::new(if document.as_map().is_some() {
+            error.hint("start each task with `- `")
+        } else {
+            error
+        }));
     }
     let mut reader = Reader::new(path, files);
     let items = reader.items(Some(&document), owner);
@@ -229,11 +268,14 @@ fn existing_paths(folder: &Path, name: &str) -> Vec<PathBuf> {
 /// skipped.
 fn files_below(folder: &Path) -> Vec<PathBuf> {
     let mut files = Vec::new();
-    for name in names_in(folder).into_iter().filter(|name| !name.starts_with('.') && !name.ends_with('~')) {
+    for name in
+        names_in(folder).into_iter().filter(|name| !name.starts_with('.') && !name.ends_with('~'))
+    {
         let path = folder.join(&name);
         if path.is_dir() {
             files.extend(files_below(&path));
-        } else if !name.contains('.') || EXTENSIONS[..3].iter().any(|ending| name.ends_with(ending)) {
+        } else if !name.contains('.') || EXTENSIONS[..3].iter().any(|ending| name.ends_with(ending))
+        {
             files.push(path);
         }
     }
@@ -241,7 +283,13 @@ fn files_below(folder: &Path) -> Vec<PathBuf> {
 }
 
 /// Finds and reads a role.
-pub(super) fn find(files: &Arc<Files>, roles_path: &[PathBuf], name: &str, playbook_dir: &Path, near: Option<&Path>) -> Result<Arc<Role>> {
+pub(super) fn find(
+    files: &Arc<Files>,
+    roles_path: &[PathBuf],
+    name: &str,
+    playbook_dir: &Path,
+    near: Option<&Path>,
+) -> Result<Arc<Role>> {
     let folders = search_folders(roles_path, playbook_dir, near);
     let in_collection = collection_role(name, playbook_dir, near);
     let plain = folders.iter().map(|folder| folder.join(home(name)));
@@ -249,21 +297,30 @@ pub(super) fn find(files: &Arc<Files>, roles_path: &[PathBuf], name: &str, playb
     let Some(path) = candidates.into_iter().find(|path| path.is_dir()) else {
         let error = not_found(name, &folders);
         let playbook = playbook_dir.join("playbook");
-        let how = library::how_to_install_collection(name, &playbook).or_else(|| how_to_install(Kind::Role, name, &playbook));
+        let how = library::how_to_install_collection(name, &playbook)
+            .or_else(|| how_to_install(Kind::Role, name, &playbook));
         return Err(Box::new(how.into_iter().fold(error, Diagnostic::hint)));
     };
     if let Some(role) = files.known_role(&path) {
         return Ok(role);
     }
     let folder_name = path.file_name().map(|name| name.to_string_lossy().into_owned());
-    let shown = if in_collection.contains(&path) { name.to_string() } else { folder_name.unwrap_or_else(|| name.to_string()) };
+    let shown = if in_collection.contains(&path) {
+        name.to_string()
+    } else {
+        folder_name.unwrap_or_else(|| name.to_string())
+    };
     let role = Arc::new(Role::read(shown, path, files)?);
     files.keep_role(Arc::clone(&role));
     Ok(role)
 }
 
 /// Returns the directories searched for a role name, in ansible-core's order.
-fn search_folders(roles_path: &[PathBuf], playbook_dir: &Path, near: Option<&Path>) -> Vec<PathBuf> {
+fn search_folders(
+    roles_path: &[PathBuf],
+    playbook_dir: &Path,
+    near: Option<&Path>,
+) -> Vec<PathBuf> {
     let mut folders = vec![playbook_dir.join("roles")];
     if roles_path.is_empty() {
         folders.extend(ROLES_PATH.iter().map(|path| home(path)));
@@ -274,9 +331,15 @@ fn search_folders(roles_path: &[PathBuf], playbook_dir: &Path, near: Option<&Pat
     folders.push(playbook_dir.to_path_buf());
     // A collection's playbooks use its roles by short name.
     let whole = std::env::current_dir().unwrap_or_default().join(playbook_dir);
-    let around = whole.ancestors().find(|folder| folder.ends_with("playbooks")).and_then(Path::parent);
-    folders
-        .extend(around.filter(|around| ["galaxy.yml", "MANIFEST.json"].iter().any(|f| around.join(f).is_file())).map(|a| a.join("roles")));
+    let around =
+        whole.ancestors().find(|folder| folder.ends_with("playbooks")).and_then(Path::parent);
+    folders.extend(
+        around
+            .filter(|around| {
+                ["galaxy.yml", "MANIFEST.json"].iter().any(|f| around.join(f).is_file())
+            })
+            .map(|a| a.join("roles")),
+    );
     let mut once = Vec::new();
     for folder in folders {
         if !once.contains(&folder) {
@@ -289,7 +352,11 @@ fn search_folders(roles_path: &[PathBuf], playbook_dir: &Path, near: Option<&Pat
 /// Returns the candidate paths for a collection's role (`namespace.collection.role`).
 fn collection_role(name: &str, playbook_dir: &Path, near: Option<&Path>) -> Vec<PathBuf> {
     let mut parts = name.splitn(3, '.');
-    let (Some(namespace), Some(collection), Some(role)) = (parts.next(), parts.next(), parts.next()) else { return Vec::new() };
+    let (Some(namespace), Some(collection), Some(role)) =
+        (parts.next(), parts.next(), parts.next())
+    else {
+        return Vec::new();
+    };
     if name.contains('/') || [namespace, collection, role].contains(&"") {
         return Vec::new();
     }
@@ -308,12 +375,16 @@ fn home(path: &str) -> PathBuf {
 }
 
 fn not_found(name: &str, folders: &[PathBuf]) -> Diagnostic {
-    let known: Vec<String> = folders.iter().rev().skip(1).rev().flat_map(|folder| names_in(folder)).collect();
+    let known: Vec<String> =
+        folders.iter().rev().skip(1).rev().flat_map(|folder| names_in(folder)).collect();
     // The directory is empty if the playbook was given as a bare file name.
     let here = std::env::current_dir().unwrap_or_default();
-    let whole = |folder: &PathBuf| here.join(folder).display().to_string().trim_end_matches('/').to_owned();
+    let whole =
+        |folder: &PathBuf| here.join(folder).display().to_string().trim_end_matches('/').to_owned();
     let searched: Vec<String> = folders.iter().map(whole).collect();
     let error = Diagnostic::input(format!("role `{name}` was not found"));
     let error = error.said(format!("The role '{name}' was not found in: {}", searched.join(":")));
-    error.note(format!("searched in: {}", language::files::listed(folders))).nearest(name, known.iter().map(String::as_str))
+    error
+        .note(format!("searched in: {}", language::files::listed(folders)))
+        .nearest(name, known.iter().map(String::as_str))
 }

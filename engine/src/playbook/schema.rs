@@ -23,8 +23,10 @@ pub fn tasks() -> Value {
 
 /// Returns the JSON Schema of a YAML inventory.
 pub fn inventory() -> Value {
-    let hosts = json!({"type": ["object", "null"], "additionalProperties": {"$ref": "#/$defs/vars"}});
-    let groups = json!({"type": ["object", "null"], "additionalProperties": {"$ref": "#/$defs/group"}});
+    let hosts =
+        json!({"type": ["object", "null"], "additionalProperties": {"$ref": "#/$defs/vars"}});
+    let groups =
+        json!({"type": ["object", "null"], "additionalProperties": {"$ref": "#/$defs/group"}});
     let group = json!({
         "type": ["object", "null"],
         "properties": {"hosts": hosts, "children": groups, "vars": {"$ref": "#/$defs/vars"}},
@@ -37,7 +39,8 @@ pub fn inventory() -> Value {
     })
 }
 
-/// Returns a complete JSON Schema with this title, the keys of `top`, and the definitions of plays, roles, blocks and tasks.
+/// Returns a complete JSON Schema with this title, the keys of `top`, and the definitions of plays,
+/// roles, blocks and tasks.
 fn root_schema(title: &str, top: Value) -> Value {
     let mut defs = shared_definitions();
     defs.insert("play".into(), object(Owner::Play, &["hosts"]));
@@ -73,7 +76,10 @@ fn shared_definitions() -> Map<String, Value> {
         ("table", json!({"anyOf": [{"type": ["object", "null"]}, named("template")]})),
         ("tables", json!({"anyOf": [named("table"), {"type": "array", "items": named("table")}]})),
         ("items", json!({"type": ["array", "null"], "items": named("item")})),
-        ("vars", json!({"type": ["object", "null"], "propertyNames": {"pattern": "^[A-Za-z_][A-Za-z0-9_]*$"}})),
+        (
+            "vars",
+            json!({"type": ["object", "null"], "propertyNames": {"pattern": "^[A-Za-z_][A-Za-z0-9_]*$"}}),
+        ),
     ];
     shapes.into_iter().map(|(name, shape)| (name.to_owned(), shape)).collect()
 }
@@ -82,9 +88,13 @@ fn shared_definitions() -> Map<String, Value> {
 fn shape_of(name: &str, shape: Shape) -> Value {
     let named = |name: &str| json!({"$ref": format!("#/$defs/{name}")});
     match (name, shape) {
-        ("tasks" | "pre_tasks" | "post_tasks" | "handlers" | "block" | "rescue" | "always", _) => named("items"),
+        ("tasks" | "pre_tasks" | "post_tasks" | "handlers" | "block" | "rescue" | "always", _) => {
+            named("items")
+        }
         ("vars", _) => named("vars"),
-        ("roles", _) => json!({"type": ["array", "null"], "items": {"anyOf": [{"type": "string"}, named("role")]}}),
+        ("roles", _) => {
+            json!({"type": ["array", "null"], "items": {"anyOf": [{"type": "string"}, named("role")]}})
+        }
         (_, Shape::Any) => json!(true),
         (_, Shape::Text) => named("text"),
         (_, Shape::Flag) => named("flag"),
@@ -93,7 +103,9 @@ fn shape_of(name: &str, shape: Shape) -> Value {
         (_, Shape::Tables) => named("tables"),
         (_, Shape::List) => json!({"type": ["array", "null"]}),
         (_, Shape::Texts) => named("texts"),
-        (_, Shape::Named) => json!({"anyOf": [named("text"), {"type": "object", "additionalProperties": named("text")}]}),
+        (_, Shape::Named) => {
+            json!({"anyOf": [named("text"), {"type": "object", "additionalProperties": named("text")}]})
+        }
     }
 }
 
@@ -109,7 +121,8 @@ fn object(owner: Owner, required: &[&str]) -> Value {
 
 /// Returns the JSON Schema of an `import_playbook` entry.
 fn import() -> Value {
-    let either = ["import_playbook", "ansible.builtin.import_playbook"].map(|name| json!({"required": [name]}));
+    let either = ["import_playbook", "ansible.builtin.import_playbook"]
+        .map(|name| json!({"required": [name]}));
     json!({"type": "object", "properties": properties(Owner::Import), "anyOf": either, "additionalProperties": false})
 }
 
@@ -127,15 +140,26 @@ fn task() -> Value {
     for module in MODULES {
         let arguments = of_module((module.arguments)());
         let full = format!("{}.{}", module.collection, module.name);
-        for name in std::iter::once(module.name).chain(module.aliases.iter().copied()).chain([full.as_str()]) {
-            all.insert(name.to_owned(), json!({"description": module.doc.trim(), "anyOf": arguments}));
+        for name in std::iter::once(module.name)
+            .chain(module.aliases.iter().copied())
+            .chain([full.as_str()])
+        {
+            all.insert(
+                name.to_owned(),
+                json!({"description": module.doc.trim(), "anyOf": arguments}),
+            );
         }
     }
     for action in documented() {
-        let known: Map<String, Value> =
-            action.arguments.iter().filter(|name| **name != FREE).map(|name| (name.to_string(), json!(true))).collect();
+        let known: Map<String, Value> = action
+            .arguments
+            .iter()
+            .filter(|name| **name != FREE)
+            .map(|name| (name.to_string(), json!(true)))
+            .collect();
         let object = json!({"type": "object", "properties": known, "additionalProperties": known.is_empty()});
-        let shape = json!({"description": action.doc, "anyOf": [object, {"type": ["string", "null"]}]});
+        let shape =
+            json!({"description": action.doc, "anyOf": [object, {"type": ["string", "null"]}]});
         all.insert(action.name.to_owned(), shape.clone());
         all.insert(format!("ansible.builtin.{}", action.name), shape);
     }
@@ -171,7 +195,9 @@ fn dictionary(declared: &[Argument]) -> Value {
 
 /// Returns the JSON Schema of an argument of this type name, or with these choices.
 fn of_kind(kind: &str, choices: &[&str]) -> Value {
-    if !choices.is_empty() && !choices.iter().any(|choice| matches!(*choice, "true" | "false" | "yes" | "no")) {
+    if !choices.is_empty()
+        && !choices.iter().any(|choice| matches!(*choice, "true" | "false" | "yes" | "no"))
+    {
         return json!({"anyOf": [{"enum": choices}, {"$ref": "#/$defs/template"}, {"type": ["array", "null"]}]});
     }
     match kind {
@@ -219,13 +245,23 @@ mod tests {
             file["state"]["anyOf"][0]["enum"][0],
             modules::registry::find("file")
                 .map(|m| (m.arguments)())
-                .and_then(|arguments| { arguments.iter().find(|argument| argument.name == "state").map(|argument| argument.choices[0]) })
+                .and_then(|arguments| {
+                    arguments
+                        .iter()
+                        .find(|argument| argument.name == "state")
+                        .map(|argument| argument.choices[0])
+                })
                 .unwrap_or_default()
         );
         assert_eq!(task["become"]["$ref"], "#/$defs/flag");
-        assert!(task["hosts"].is_null() && !schema["$defs"]["play"]["properties"]["hosts"].is_null());
+        assert!(
+            task["hosts"].is_null() && !schema["$defs"]["play"]["properties"]["hosts"].is_null()
+        );
         let flags = &task["iptables"]["anyOf"][0]["properties"]["tcp_flags"]["anyOf"][0];
-        assert!(!flags["properties"]["flags_set"].is_null() && flags["additionalProperties"] == false, "{flags}");
+        assert!(
+            !flags["properties"]["flags_set"].is_null() && flags["additionalProperties"] == false,
+            "{flags}"
+        );
         assert!(!task["assert"]["anyOf"][0]["properties"]["that"].is_null());
     }
 }

@@ -26,7 +26,8 @@ impl Table {
 
 impl From<Vars> for Table {
     fn from(vars: Vars) -> Table {
-        let places = vars.iter().enumerate().map(|(place, (name, _))| (name.clone(), place)).collect();
+        let places =
+            vars.iter().enumerate().map(|(place, (name, _))| (name.clone(), place)).collect();
         Table(Arc::new(Indexed { vars, places }))
     }
 }

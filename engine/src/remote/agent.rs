@@ -20,7 +20,8 @@ use protocol::change::Change;
 use protocol::hash_map::HashMap;
 use protocol::ledger::{Ledger, Run};
 use protocol::messages::{
-    self, FromAgent, LockAnswer, PackageFiles, PendingHandler, PlanUse, Request, Response, RunIdentity, Step, ToAgent,
+    self, FromAgent, LockAnswer, PackageFiles, PendingHandler, PlanUse, Request, Response,
+    RunIdentity, Step, ToAgent,
 };
 use reader::{Reader, ended};
 use std::collections::VecDeque;
@@ -125,22 +126,37 @@ impl Agent {
         let mut stdout = BufReader::with_capacity(READ_BUFFER_BYTES, stdout);
         let hello = tokio::time::timeout(START_TIMEOUT, frame(&mut stdout)).await;
         let (user, owed, tree, claimed, notices) = match hello {
-            Ok(Ok(Some(FromAgent::Hello { version, user, owed, tree, claimed, notices }))) if version == messages::VERSION => {
+            Ok(Ok(Some(FromAgent::Hello { version, user, owed, tree, claimed, notices })))
+                if version == messages::VERSION =>
+            {
                 (user, owed, tree, claimed, notices)
             }
             Ok(Ok(Some(FromAgent::Hello { version, .. }))) => {
-                let error =
-                    Diagnostic::new(Kind::Unreachable, format!("the agent on {host} is of version {version}, not {}", messages::VERSION));
+                let error = Diagnostic::new(
+                    Kind::Unreachable,
+                    format!(
+                        "the agent on {host} is of version {version}, not {}",
+                        messages::VERSION
+                    ),
+                );
                 return Err(Box::new(error.hint("remove ~/.cache/engine there: the right one is sent anew. Agents that lie beside this program have to be of its version")));
             }
             Ok(Ok(Some(_))) => {
-                return Err(Box::new(Diagnostic::new(Kind::Unreachable, format!("the agent on {host} does not greet first"))));
+                return Err(Box::new(Diagnostic::new(
+                    Kind::Unreachable,
+                    format!("the agent on {host} does not greet first"),
+                )));
             }
             Ok(Ok(None)) => return Err(Box::new(ended(host, &said, ending, None).await)),
             Ok(Err(e)) => return Err(Box::new(ended(host, &said, ending, Some(&e)).await)),
             Err(_) => {
-                let error =
-                    Diagnostic::new(Kind::Unreachable, format!("the agent on {host} says nothing for {} seconds", START_TIMEOUT.as_secs()));
+                let error = Diagnostic::new(
+                    Kind::Unreachable,
+                    format!(
+                        "the agent on {host} says nothing for {} seconds",
+                        START_TIMEOUT.as_secs()
+                    ),
+                );
                 return Err(Box::new(said.last_lines().into_iter().fold(error, Diagnostic::note)));
             }
         };
@@ -151,16 +167,37 @@ impl Agent {
         let link = Arc::new(Link::new(is_here(&tree)));
         tokio::spawn(write(stdin, outgoing, link.clone()));
         let (weak, host) = (frames.downgrade(), host.to_owned());
-        let reader =
-            Reader { host: host.clone(), link: link.clone(), frames: weak, waiting: waiting.clone(), contents, packages, callbacks, full };
+        let reader = Reader {
+            host: host.clone(),
+            link: link.clone(),
+            frames: weak,
+            waiting: waiting.clone(),
+            contents,
+            packages,
+            callbacks,
+            full,
+        };
         tokio::spawn(async move {
             reader.read(stdout, said, ending).await;
             let _ = end.send(true);
         });
-        Ok(Agent { host, user, tree, owed, claimed, notices, link, frames, waiting, ended, names: Mutex::default() })
+        Ok(Agent {
+            host,
+            user,
+            tree,
+            owed,
+            claimed,
+            notices,
+            link,
+            frames,
+            waiting,
+            ended,
+            names: Mutex::default(),
+        })
     }
 
-    /// Returns true if the agent sees the same file system as this process, that is, runs on the controller.
+    /// Returns true if the agent sees the same file system as this process, that is, runs on the
+    /// controller.
     pub(crate) fn is_here(&self) -> bool {
         self.link.here
     }
@@ -171,7 +208,10 @@ impl Agent {
     }
 
     /// Sends a request. The response arrives on the returned channel.
-    pub(crate) async fn ask(&self, mut request: Box<Request>) -> Result<oneshot::Receiver<Result<Response>>> {
+    pub(crate) async fn ask(
+        &self,
+        mut request: Box<Request>,
+    ) -> Result<oneshot::Receiver<Result<Response>>> {
         let (reply, answer) = oneshot::channel();
         {
             let mut waiting = lock(&self.waiting);
@@ -180,7 +220,14 @@ impl Agent {
             }
             waiting.last += 1;
             let number = waiting.last;
-            waiting.runs.insert(number, Running { id: std::mem::replace(&mut request.id, number), reply, early: Vec::new() });
+            waiting.runs.insert(
+                number,
+                Running {
+                    id: std::mem::replace(&mut request.id, number),
+                    reply,
+                    early: Vec::new(),
+                },
+            );
         }
         let (number, module) = (request.id, request.module.clone());
         let speculative = request.turn.is_some_and(|turn| turn.ahead);
@@ -195,17 +242,24 @@ impl Agent {
         );
         match messages::encode(&ToAgent::Run(request)) {
             // If this fails, the reader is about to report the cause to all pending requests.
-            Ok(frame) => drop(self.frames.send(Compression::new(self.link.clone()).frame(frame)).await),
+            Ok(frame) => {
+                drop(self.frames.send(Compression::new(self.link.clone()).frame(frame)).await)
+            }
             Err(e) => {
                 lock(&self.waiting).runs.remove(&number);
-                let error = Diagnostic::new(Kind::Failed, format!("the arguments of `{module}` cannot be sent")).note(e.to_string());
+                let error = Diagnostic::new(
+                    Kind::Failed,
+                    format!("the arguments of `{module}` cannot be sent"),
+                )
+                .note(e.to_string());
                 return Err(Box::new(error.hint("give large content as a file, with `src`")));
             }
         }
         Ok(answer)
     }
 
-    /// Fetches the agent's overlay, serialised: the changes that a plan has simulated in its memory.
+    /// Fetches the agent's overlay, serialised: the changes that a plan has simulated in its
+    /// memory.
     pub(crate) async fn take_overlay(&self) -> Result<Vec<u8>> {
         match self.question(&ToAgent::TakeOverlay).await? {
             FromAgent::Overlay(overlay) => Ok(overlay),
@@ -230,13 +284,21 @@ impl Agent {
         }
     }
 
-    /// Records on the host that a run applies a saved plan. If another run has applied it already, returns when and by whom.
-    pub(crate) async fn use_plan(&self, plan: String, run: String, when: String, by: String) -> Result<Option<String>> {
+    /// Records on the host that a run applies a saved plan. If another run has applied it already,
+    /// returns when and by whom.
+    pub(crate) async fn use_plan(
+        &self,
+        plan: String,
+        run: String,
+        when: String,
+        by: String,
+    ) -> Result<Option<String>> {
         match self.question(&ToAgent::UsePlan { plan, run, when, by }).await? {
             FromAgent::PlanUsed(Ok(earlier)) => Ok(earlier),
-            FromAgent::PlanUsed(Err(why)) => {
-                Err(Box::new(Diagnostic::new(Kind::Failed, format!("whether the plan was applied before is not known: {why}"))))
-            }
+            FromAgent::PlanUsed(Err(why)) => Err(Box::new(Diagnostic::new(
+                Kind::Failed,
+                format!("whether the plan was applied before is not known: {why}"),
+            ))),
             _ => Err(gone()),
         }
     }
@@ -244,12 +306,15 @@ impl Agent {
     /// Returns the host's record of applying a saved plan; `None` if it was not applied there.
     pub(crate) async fn find_plan(&self, plan: String) -> Result<Option<PlanUse>> {
         match self.question(&ToAgent::FindPlan(plan)).await? {
-            FromAgent::PlanFound(found) => found.map_err(|why| Box::new(Diagnostic::new(Kind::Failed, why))),
+            FromAgent::PlanFound(found) => {
+                found.map_err(|why| Box::new(Diagnostic::new(Kind::Failed, why)))
+            }
             _ => Err(gone()),
         }
     }
 
-    /// Returns the state of the timed rollback `id` on the host. `disarm` cancels it, so that the changes stay.
+    /// Returns the state of the timed rollback `id` on the host. `disarm` cancels it, so that the
+    /// changes stay.
     pub(crate) async fn look_at_guard(&self, id: &str, disarm: bool) -> Result<RollbackState> {
         match self.question(&ToAgent::LookAtGuard { id: id.to_owned(), disarm }).await? {
             FromAgent::Guard(guarded) => Ok(guarded),
@@ -257,7 +322,8 @@ impl Agent {
         }
     }
 
-    /// Opens the SSH port in a firewall that the run `run` has enabled. Returns the port and the firewall if it opened one.
+    /// Opens the SSH port in a firewall that the run `run` has enabled. Returns the port and the
+    /// firewall if it opened one.
     pub(crate) async fn let_in(&self, run: &str) -> Result<Option<String>> {
         match self.question(&ToAgent::LetIn(run.to_owned())).await? {
             FromAgent::LetIn(open) => Ok(open),
@@ -293,13 +359,19 @@ impl Agent {
         let _ = self.send(&ToAgent::Stand(step)).await;
     }
 
-    /// Renames a project in the ledger, or removes it if `to` is `None`. Returns how many tasks it had.
-    pub(crate) async fn rename_project(&self, project: String, to: Option<String>) -> Result<usize> {
+    /// Renames a project in the ledger, or removes it if `to` is `None`. Returns how many tasks it
+    /// had.
+    pub(crate) async fn rename_project(
+        &self,
+        project: String,
+        to: Option<String>,
+    ) -> Result<usize> {
         match self.question(&ToAgent::RenameProject { project, to }).await? {
             FromAgent::ProjectRenamed(Ok(count)) => Ok(count),
-            FromAgent::ProjectRenamed(Err(why)) => {
-                Err(Box::new(Diagnostic::new(Kind::Failed, format!("the ledger cannot be changed: {why}"))))
-            }
+            FromAgent::ProjectRenamed(Err(why)) => Err(Box::new(Diagnostic::new(
+                Kind::Failed,
+                format!("the ledger cannot be changed: {why}"),
+            ))),
             _ => Err(gone()),
         }
     }
@@ -308,7 +380,9 @@ impl Agent {
     pub(crate) async fn ledger(&self, host: &str) -> Result<HostLedger> {
         match self.question(&ToAgent::ReadLedger).await? {
             FromAgent::Ledger { damaged: Some(why), .. } => Err(unreadable_ledger(host, &why)),
-            FromAgent::Ledger { ledger, roots, .. } => Ok(HostLedger { user: self.user.clone(), ledger, roots }),
+            FromAgent::Ledger { ledger, roots, .. } => {
+                Ok(HostLedger { user: self.user.clone(), ledger, roots })
+            }
             _ => Err(gone()),
         }
     }
@@ -328,7 +402,10 @@ impl Agent {
         tokio::spawn(async move {
             loop {
                 tokio::time::sleep(messages::BEAT).await;
-                let (Some(frames), Ok(beat)) = (frames.upgrade(), messages::encode(&ToAgent::Beat)) else { return };
+                let (Some(frames), Ok(beat)) = (frames.upgrade(), messages::encode(&ToAgent::Beat))
+                else {
+                    return;
+                };
                 if frames.send(beat).await.is_err() {
                     return;
                 }
@@ -387,14 +464,15 @@ impl Agent {
         }
     }
 
-    /// Queues a message for the agent without waiting for a reply. Fails only if it cannot be encoded.
+    /// Queues a message for the agent without waiting for a reply. Fails only if it cannot be
+    /// encoded.
     pub(super) async fn send(&self, message: &ToAgent) -> Result<()> {
         let _ = self.frames.send(encode_frame(message)?).await;
         Ok(())
     }
 
-    /// Stops the agent and waits up to `EXIT_TIMEOUT` for it to exit. Anything it is still running is
-    /// killed, because it would not notice that the run has ended.
+    /// Stops the agent and waits up to `EXIT_TIMEOUT` for it to exit. Anything it is still running
+    /// is killed, because it would not notice that the run has ended.
     pub(crate) async fn stop(&self) {
         self.end(EXIT_TIMEOUT).await;
     }
@@ -406,7 +484,8 @@ impl Agent {
         self.end(if done && !self.is_here() { SSH_FLUSH_TIMEOUT } else { EXIT_TIMEOUT }).await;
     }
 
-    /// Sends `Stop`, or closes the agent's stdin if requests are still running, and waits up to `patience` for its exit.
+    /// Sends `Stop`, or closes the agent's stdin if requests are still running, and waits up to
+    /// `patience` for its exit.
     async fn end(&self, patience: Duration) {
         let idle = lock(&self.waiting).runs.is_empty();
         let last = if idle { messages::encode(&ToAgent::Stop).unwrap_or_default() } else { CLOSE };
@@ -418,8 +497,11 @@ impl Agent {
 
 /// Returns the error for a ledger that exists but cannot be read.
 pub(crate) fn unreadable_ledger(host: &str, why: &str) -> Box<Diagnostic> {
-    let error = Diagnostic::new(Kind::Failed, format!("what was applied to {host} is not known: {why}"));
-    Box::new(error.hint("the next apply keeps that file under another name and begins a new ledger"))
+    let error =
+        Diagnostic::new(Kind::Failed, format!("what was applied to {host} is not known: {why}"));
+    Box::new(
+        error.hint("the next apply keeps that file under another name and begins a new ledger"),
+    )
 }
 
 /// Waits for the response to a request.
@@ -430,13 +512,18 @@ pub(crate) async fn answered(answer: oneshot::Receiver<Result<Response>>) -> Res
 /// Returns true if an agent sees the same file system as this process. In debug builds, tests can
 /// override this with `ENGINE_ASSUME_FAR`.
 fn is_here(tree: &str) -> bool {
-    tree == host::tree() && !(cfg!(debug_assertions) && std::env::var_os("ENGINE_ASSUME_FAR").is_some())
+    tree == host::tree()
+        && !(cfg!(debug_assertions) && std::env::var_os("ENGINE_ASSUME_FAR").is_some())
 }
 
 /// Encodes a message as a frame of the wire protocol.
 fn encode_frame(message: &ToAgent) -> Result<Vec<u8>> {
-    messages::encode(message)
-        .map_err(|e| Box::new(Diagnostic::new(Kind::System, "a message to the agent cannot be sent").note(e.to_string())))
+    messages::encode(message).map_err(|e| {
+        Box::new(
+            Diagnostic::new(Kind::System, "a message to the agent cannot be sent")
+                .note(e.to_string()),
+        )
+    })
 }
 
 /// Returns the error for an agent that has exited.

@@ -15,7 +15,11 @@ use tokio::sync::mpsc;
 const MAX_COALESCED_BYTES: usize = 64 << 10;
 
 /// Writes frames until all senders are dropped or an empty frame closes stdin.
-pub(super) async fn write(mut stdin: Box<dyn AsyncWrite + Send + Unpin>, mut frames: mpsc::Receiver<Vec<u8>>, link: Arc<Link>) {
+pub(super) async fn write(
+    mut stdin: Box<dyn AsyncWrite + Send + Unpin>,
+    mut frames: mpsc::Receiver<Vec<u8>>,
+    link: Arc<Link>,
+) {
     while let Some(mut frame) = frames.recv().await {
         let mut is_over = frame.is_empty();
         if !is_over && frame.len() < MAX_COALESCED_BYTES {
@@ -50,7 +54,10 @@ pub(super) async fn frame(from: &mut (impl AsyncRead + Unpin)) -> io::Result<Opt
     };
     let length = u32::from_le_bytes(length) as usize;
     if length > FRAME_LIMIT {
-        return Err(io::Error::new(io::ErrorKind::InvalidData, format!("a message of {length} bytes exceeds the limit of {FRAME_LIMIT}")));
+        return Err(io::Error::new(
+            io::ErrorKind::InvalidData,
+            format!("a message of {length} bytes exceeds the limit of {FRAME_LIMIT}"),
+        ));
     }
     let mut bytes = vec![0; length];
     from.read_exact(&mut bytes).await?;
@@ -58,8 +65,15 @@ pub(super) async fn frame(from: &mut (impl AsyncRead + Unpin)) -> io::Result<Opt
 }
 
 /// Streams content in chunks. If it exceeds `most` bytes, only its size is sent.
-pub(super) fn send_content(contents: &Contents, hash: String, most: u64, frames: &mpsc::Sender<Vec<u8>>, mut compression: Compression) {
-    let send = |frame: io::Result<Vec<u8>>| frame.is_ok_and(|frame| frames.blocking_send(frame).is_ok());
+pub(super) fn send_content(
+    contents: &Contents,
+    hash: String,
+    most: u64,
+    frames: &mpsc::Sender<Vec<u8>>,
+    mut compression: Compression,
+) {
+    let send =
+        |frame: io::Result<Vec<u8>>| frame.is_ok_and(|frame| frames.blocking_send(frame).is_ok());
     let failed = contents.reader(&hash).and_then(|(size, reader)| {
         if size > most {
             send(messages::encode(&ToAgent::LargeBlob { hash: hash.clone(), size }));
@@ -69,14 +83,21 @@ pub(super) fn send_content(contents: &Contents, hash: String, most: u64, frames:
         loop {
             let piece = compression.piece() as u64;
             let mut data = Vec::with_capacity(size.min(piece) as usize);
-            let read = reader.by_ref().take(piece).read_to_end(&mut data).and_then(|_| reader.fill_buf());
+            let read =
+                reader.by_ref().take(piece).read_to_end(&mut data).and_then(|_| reader.fill_buf());
             let (last, length) = (read.map_err(|e| e.to_string())?.is_empty(), data.len());
-            let frame = messages::encode_with_room(&ToAgent::Blob { hash: hash.clone(), data, last }, length);
+            let frame = messages::encode_with_room(
+                &ToAgent::Blob { hash: hash.clone(), data, last },
+                length,
+            );
             if !send(frame.map(|frame| compression.frame(frame))) || last {
                 return Ok(());
             }
             // Read only one chunk ahead: a full queue of chunks per host would exhaust memory.
-            drop(tokio::runtime::Handle::current().block_on(frames.reserve_many(frames.max_capacity())));
+            drop(
+                tokio::runtime::Handle::current()
+                    .block_on(frames.reserve_many(frames.max_capacity())),
+            );
         }
     });
     if let Err(why) = failed {
@@ -95,10 +116,13 @@ pub(super) async fn send_full_agent(agent: &Executable, frames: &mpsc::Sender<Ve
     };
     let (identity, packed) = match tokio::try_join!(agent.identity(), agent.packed(Form::Zstd)) {
         Ok(both) => both,
-        Err(error) => return send(ToAgent::NoBlob { hash: FULL_AGENT.to_owned(), why: error.summary }).await,
+        Err(error) => {
+            return send(ToAgent::NoBlob { hash: FULL_AGENT.to_owned(), why: error.summary }).await;
+        }
     };
     let (name, mut pieces) = (format!("{FULL_AGENT}{}", identity.hash), packed.chunks(PIECE));
     while let Some(piece) = pieces.next() {
-        send(ToAgent::Blob { hash: name.clone(), data: piece.to_vec(), last: pieces.len() == 0 }).await;
+        send(ToAgent::Blob { hash: name.clone(), data: piece.to_vec(), last: pieces.len() == 0 })
+            .await;
     }
 }

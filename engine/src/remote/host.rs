@@ -12,7 +12,9 @@ use host::{Output, RollbackState};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use protocol::hash_map::HashMap;
 use protocol::ledger;
-use protocol::messages::{self, PackageFiles, PlanUse, Request, Response, RunIdentity, ToAgent, Undeclared};
+use protocol::messages::{
+    self, PackageFiles, PlanUse, Request, Response, RunIdentity, ToAgent, Undeclared,
+};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use tokio::sync::oneshot;
@@ -31,11 +33,17 @@ pub(crate) struct Host {
 }
 
 impl Host {
-    /// Creates a host that is not connected yet. `beside` is the same host over another connection, with which it shares the plan's
-    /// overlay.
+    /// Creates a host that is not connected yet. `beside` is the same host over another connection,
+    /// with which it shares the plan's overlay.
     pub(crate) fn new(connection: Connection, beside: Option<&Host>) -> Host {
         let planners = beside.map(|host| host.planners.clone()).unwrap_or_default();
-        Host { connection, transport: SharedOnce::default(), agents: Mutex::default(), planners, awaits_login: AtomicBool::new(false) }
+        Host {
+            connection,
+            transport: SharedOnce::default(),
+            agents: Mutex::default(),
+            planners,
+            awaits_login: AtomicBool::new(false),
+        }
     }
 
     /// Sends a module request to the agent of the `become` user, starting it if needed. In a plan,
@@ -53,22 +61,37 @@ impl Host {
         // failed logins would look like an attack.
         self.awaits_login.fetch_and(!request.live, Ordering::Relaxed);
         let agent = if self.awaits_login.load(Ordering::Relaxed) {
-            Err(Box::new(Diagnostic::new(Kind::Unreachable, format!("{}{REFUSED}", self.connection.host))))
+            Err(Box::new(Diagnostic::new(
+                Kind::Unreachable,
+                format!("{}{REFUSED}", self.connection.host),
+            )))
         } else {
             self.agent(shared, self.other(user)).await
         };
         let agent = match (agent, user) {
             (Err(error), Some(user)) if error.kind == Kind::NoUser && !request.live => {
-                let response = Box::pin(self.plan_for_user_to_come(&user.user, request)).await.unwrap_or(Err(error));
+                let response = Box::pin(self.plan_for_user_to_come(&user.user, request))
+                    .await
+                    .unwrap_or(Err(error));
                 return Ok(PendingResponse::answered(response));
             }
-            (Err(error), user) if error.kind == Kind::Unreachable && !request.live && self.transport.present().is_none() => {
-                return Box::pin(self.plan_for_login_to_come(shared, user, request, &error)).await.unwrap_or(Err(error));
+            (Err(error), user)
+                if error.kind == Kind::Unreachable
+                    && !request.live
+                    && self.transport.present().is_none() =>
+            {
+                return Box::pin(self.plan_for_login_to_come(shared, user, request, &error))
+                    .await
+                    .unwrap_or(Err(error));
             }
             (agent, _) => agent?,
         };
         shared.owed.note(&agent, &request.owes, false);
-        let answer = if request.live { agent.ask(request).await? } else { self.plan(&agent, request).await? };
+        let answer = if request.live {
+            agent.ask(request).await?
+        } else {
+            self.plan(&agent, request).await?
+        };
         Ok(PendingResponse { answer, here: agent.is_here() })
     }
 
@@ -77,11 +100,15 @@ impl Host {
         let mut pending = Vec::new();
         for agent in self.live_agents() {
             let request = Box::new(request.clone());
-            let asked = if request.live { agent.ask(request).await } else { self.plan(&agent, request).await };
-            pending.push(
-                asked
-                    .map_or_else(|error| PendingResponse::answered(Err(error)), |answer| PendingResponse { answer, here: agent.is_here() }),
-            );
+            let asked = if request.live {
+                agent.ask(request).await
+            } else {
+                self.plan(&agent, request).await
+            };
+            pending.push(asked.map_or_else(
+                |error| PendingResponse::answered(Err(error)),
+                |answer| PendingResponse { answer, here: agent.is_here() },
+            ));
         }
         pending
     }
@@ -91,7 +118,8 @@ impl Host {
         let is_theirs = |user: &Option<Become>| user.as_ref().is_some_and(|user| user.user == name);
         let gone: Vec<Arc<SharedOnce<Arc<Agent>>>> = {
             let mut agents = self.agents();
-            let users: Vec<Option<Become>> = agents.keys().filter(|user| is_theirs(user)).cloned().collect();
+            let users: Vec<Option<Become>> =
+                agents.keys().filter(|user| is_theirs(user)).cloned().collect();
             users.iter().filter_map(|user| agents.remove(user)).collect()
         };
         let agents: Vec<Arc<Agent>> = gone.iter().filter_map(|slot| slot.present()).collect();
@@ -102,14 +130,19 @@ impl Host {
     /// Returns an error message for each agent that could not record it.
     pub(crate) async fn close(&self, run: ledger::Run, well: bool) -> Vec<String> {
         let agents = self.live_agents();
-        let closed = futures::future::join_all(agents.iter().map(|agent| agent.close(run.clone(), well))).await;
-        let trouble = closed.into_iter().filter_map(|closed| closed.unwrap_or_else(|error| Some(error.summary.clone())));
+        let closed =
+            futures::future::join_all(agents.iter().map(|agent| agent.close(run.clone(), well)))
+                .await;
+        let trouble = closed
+            .into_iter()
+            .filter_map(|closed| closed.unwrap_or_else(|error| Some(error.summary.clone())));
         trouble.map(|why| format!("{}: {why}", self.connection.host)).collect()
     }
 
     /// Makes the agents delete their resume data, because no host has anything to resume.
     pub(crate) async fn forget(&self) {
-        let agents: Vec<Arc<Agent>> = self.agents().values().filter_map(|slot| slot.present()).collect();
+        let agents: Vec<Arc<Agent>> =
+            self.agents().values().filter_map(|slot| slot.present()).collect();
         futures::future::join_all(agents.iter().map(|agent| agent.forget())).await;
     }
 
@@ -129,17 +162,28 @@ impl Host {
     }
 
     /// Returns the resources in a user's ledger that would be left undeclared if the run ended now.
-    pub(crate) async fn undeclared(self: &Arc<Self>, shared: &Arc<Shared>, user: Option<&Become>, run: ledger::Run) -> Result<Undeclared> {
+    pub(crate) async fn undeclared(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        user: Option<&Become>,
+        run: ledger::Run,
+    ) -> Result<Undeclared> {
         self.agent(shared, self.other(user)).await?.undeclared(&self.connection.host, run).await
     }
 
-    /// Returns the ids of a project's runs that were interrupted on this host, as the agent of `user` sees them.
-    pub(crate) async fn broken(self: &Arc<Self>, shared: &Arc<Shared>, user: Option<&Become>, project: &str) -> Result<Vec<String>> {
+    /// Returns the ids of a project's runs that were interrupted on this host, as the agent of
+    /// `user` sees them.
+    pub(crate) async fn broken(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        user: Option<&Become>,
+        project: &str,
+    ) -> Result<Vec<String>> {
         self.agent(shared, self.other(user)).await?.broken(project).await
     }
 
-    /// Returns the file lists of those of these packages that are installed, from any agent that runs or is starting. Empty if there is
-    /// none.
+    /// Returns the file lists of those of these packages that are installed, from any agent that
+    /// runs or is starting. Empty if there is none.
     pub(crate) async fn package_files(&self, names: &[String]) -> Vec<PackageFiles> {
         // Package file lists are world-readable, so any agent will do.
         let slots: Vec<_> = self.agents().values().cloned().collect();
@@ -151,22 +195,40 @@ impl Host {
         Vec::new()
     }
 
-    /// Records on the host that a run applies a saved plan. If another run has applied it already, returns when and by whom.
-    pub(crate) async fn use_plan(self: &Arc<Self>, shared: &Arc<Shared>, plan: &str, run: &RunIdentity) -> Result<Option<String>> {
-        self.agent(shared, None).await?.use_plan(plan.into(), run.run.clone(), run.since.clone(), run.by.clone()).await
+    /// Records on the host that a run applies a saved plan. If another run has applied it already,
+    /// returns when and by whom.
+    pub(crate) async fn use_plan(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        plan: &str,
+        run: &RunIdentity,
+    ) -> Result<Option<String>> {
+        self.agent(shared, None)
+            .await?
+            .use_plan(plan.into(), run.run.clone(), run.since.clone(), run.by.clone())
+            .await
     }
 
     /// Returns the host's record of applying a saved plan; `None` if it was not applied there.
-    pub(crate) async fn find_plan(self: &Arc<Self>, shared: &Arc<Shared>, plan: &str) -> Result<Option<PlanUse>> {
+    pub(crate) async fn find_plan(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        plan: &str,
+    ) -> Result<Option<PlanUse>> {
         self.agent(shared, None).await?.find_plan(plan.into()).await
     }
 
     /// Records on the host that a saved plan was applied in full on all its hosts.
-    pub(crate) async fn finish_plan(self: &Arc<Self>, shared: &Arc<Shared>, plan: &str) -> Result<()> {
+    pub(crate) async fn finish_plan(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        plan: &str,
+    ) -> Result<()> {
         self.agent(shared, None).await?.send(&ToAgent::FinishPlan(plan.into())).await
     }
 
-    /// Returns the state of the timed rollback `id` on the host. `disarm` cancels it, so that the changes stay.
+    /// Returns the state of the timed rollback `id` on the host. `disarm` cancels it, so that the
+    /// changes stay.
     pub(crate) async fn look_at_guard(
         self: &Arc<Self>,
         shared: &Arc<Shared>,
@@ -177,18 +239,33 @@ impl Host {
         self.agent(shared, self.other(user)).await?.look_at_guard(id, disarm).await
     }
 
-    /// Opens the SSH port in a firewall that the run `run` has enabled. Returns the port and the firewall if it opened one.
-    pub(crate) async fn let_in(self: &Arc<Self>, shared: &Arc<Shared>, user: Option<&Become>, run: &str) -> Result<Option<String>> {
+    /// Opens the SSH port in a firewall that the run `run` has enabled. Returns the port and the
+    /// firewall if it opened one.
+    pub(crate) async fn let_in(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        user: Option<&Become>,
+        run: &str,
+    ) -> Result<Option<String>> {
         self.agent(shared, self.other(user)).await?.let_in(run).await
     }
 
     /// Returns why the firewall would refuse new logins after the plan is applied, if it would.
-    pub(crate) async fn would_shut(self: &Arc<Self>, shared: &Arc<Shared>, user: Option<&Become>) -> Result<Option<String>> {
+    pub(crate) async fn would_shut(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        user: Option<&Become>,
+    ) -> Result<Option<String>> {
         self.agent(shared, self.other(user)).await?.would_shut().await
     }
 
     /// Rolls back a run's changes to login access.
-    pub(crate) async fn put_back(self: &Arc<Self>, shared: &Arc<Shared>, user: Option<&Become>, run: &str) -> Result<RollbackState> {
+    pub(crate) async fn put_back(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        user: Option<&Become>,
+        run: &str,
+    ) -> Result<RollbackState> {
         self.agent(shared, self.other(user)).await?.put_back(run).await
     }
 
@@ -203,10 +280,15 @@ impl Host {
 
     /// Returns the `become` users whose agents are alive; `None` stands for the login user.
     pub(crate) fn users(&self) -> Vec<Option<Become>> {
-        self.agents().iter().filter(|(_, slot)| slot.present().is_some_and(|agent| agent.alive())).map(|(user, _)| user.clone()).collect()
+        self.agents()
+            .iter()
+            .filter(|(_, slot)| slot.present().is_some_and(|agent| agent.alive()))
+            .map(|(user, _)| user.clone())
+            .collect()
     }
 
-    /// Renames a project in a user's ledger, or removes it if `to` is `None`. Returns how many tasks it had.
+    /// Renames a project in a user's ledger, or removes it if `to` is `None`. Returns how many
+    /// tasks it had.
     pub(crate) async fn rename_project(
         self: &Arc<Self>,
         shared: &Arc<Shared>,
@@ -214,16 +296,28 @@ impl Host {
         project: &str,
         to: Option<&str>,
     ) -> Result<usize> {
-        self.agent(shared, self.other(user)).await?.rename_project(project.into(), to.map(str::to_owned)).await
+        self.agent(shared, self.other(user))
+            .await?
+            .rename_project(project.into(), to.map(str::to_owned))
+            .await
     }
 
     /// Reads a user's ledger of managed resources from the host.
-    pub(crate) async fn ledger(self: &Arc<Self>, shared: &Arc<Shared>, user: Option<&Become>) -> Result<HostLedger> {
+    pub(crate) async fn ledger(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        user: Option<&Become>,
+    ) -> Result<HostLedger> {
         self.agent(shared, self.other(user)).await?.ledger(&self.connection.host).await
     }
 
     /// Runs a command line without an agent.
-    pub(crate) async fn raw(self: &Arc<Self>, shared: &Arc<Shared>, user: Option<&Become>, line: &str) -> Result<Output> {
+    pub(crate) async fn raw(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        user: Option<&Become>,
+        line: &str,
+    ) -> Result<Output> {
         let transport = {
             let _turn = shared.connecting.acquire().await.map_err(closed)?;
             self.transport(shared).await?
@@ -233,7 +327,8 @@ impl Host {
 
     /// Prevents all agents from starting requests that were pipelined ahead of their turn.
     pub(crate) async fn hold(&self) {
-        let agents: Vec<Arc<Agent>> = self.agents().values().filter_map(|slot| slot.present()).collect();
+        let agents: Vec<Arc<Agent>> =
+            self.agents().values().filter_map(|slot| slot.present()).collect();
         futures::future::join_all(agents.iter().map(|agent| agent.hold())).await;
     }
 
@@ -248,7 +343,8 @@ impl Host {
     }
 
     async fn take_agents(&self) -> Vec<Arc<Agent>> {
-        let gone: Vec<Arc<Agent>> = self.agents().drain().filter_map(|(_, slot)| slot.present()).collect();
+        let gone: Vec<Arc<Agent>> =
+            self.agents().drain().filter_map(|(_, slot)| slot.present()).collect();
         self.planners.forget(&gone).await;
         gone
     }
@@ -260,9 +356,12 @@ impl Host {
 
     /// Returns the running agents, without duplicates.
     pub(super) fn live_agents(&self) -> Vec<Arc<Agent>> {
-        let mut agents: Vec<Arc<Agent>> = self.present().into_iter().filter(|agent| agent.alive()).collect();
+        let mut agents: Vec<Arc<Agent>> =
+            self.present().into_iter().filter(|agent| agent.alive()).collect();
         // Different `become` settings for the same user share an agent.
-        agents.sort_by(|one, other| (&one.user, Arc::as_ptr(one)).cmp(&(&other.user, Arc::as_ptr(other))));
+        agents.sort_by(|one, other| {
+            (&one.user, Arc::as_ptr(one)).cmp(&(&other.user, Arc::as_ptr(other)))
+        });
         agents.dedup_by(|one, other| Arc::ptr_eq(one, other));
         agents
     }
@@ -275,15 +374,28 @@ impl Host {
         }
     }
 
-    /// Sends a plan request to `agent` after moving the plan's overlay to it. The returned channel gives the response.
-    async fn plan(&self, agent: &Arc<Agent>, request: Box<Request>) -> Result<oneshot::Receiver<Result<Response>>> {
+    /// Sends a plan request to `agent` after moving the plan's overlay to it. The returned channel
+    /// gives the response.
+    async fn plan(
+        &self,
+        agent: &Arc<Agent>,
+        request: Box<Request>,
+    ) -> Result<oneshot::Receiver<Result<Response>>> {
         let _turn = self.planners.hand_over(agent).await?;
         agent.ask(request).await
     }
 
-    /// Sends a message about the plan, such as that a path is unknown, to the agent of `user` after moving the plan's overlay to it.
-    pub(crate) async fn tell_planner(self: &Arc<Self>, shared: &Arc<Shared>, user: Option<&Become>, message: ToAgent) -> Result<()> {
-        if let Some(standing) = self.standing(shared).filter(|_| self.awaits_login.load(Ordering::Relaxed)) {
+    /// Sends a message about the plan, such as that a path is unknown, to the agent of `user` after
+    /// moving the plan's overlay to it.
+    pub(crate) async fn tell_planner(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        user: Option<&Become>,
+        message: ToAgent,
+    ) -> Result<()> {
+        if let Some(standing) =
+            self.standing(shared).filter(|_| self.awaits_login.load(Ordering::Relaxed))
+        {
             return Box::pin(standing.tell_planner(shared, user, message)).await;
         }
         let agent = self.agent(shared, self.other(user)).await?;
@@ -303,7 +415,8 @@ impl Host {
         user.filter(|user| login.as_ref() != Some(&user.user))
     }
 
-    /// Returns the host's transport, opening it if needed and reopening it if it is dead. The caller must hold a permit of `connecting`.
+    /// Returns the host's transport, opening it if needed and reopening it if it is dead. The
+    /// caller must hold a permit of `connecting`.
     async fn transport(self: &Arc<Self>, shared: &Arc<Shared>) -> Result<Transport> {
         let open = || {
             let (host, shared) = (self.clone(), shared.clone());
@@ -321,8 +434,13 @@ impl Host {
         self.transport.obtain(|_| true, open).await
     }
 
-    /// Returns the live agent of a `become` user, or of the login user for `None`, and starts one if there is none.
-    async fn agent(self: &Arc<Self>, shared: &Arc<Shared>, user: Option<&Become>) -> Result<Arc<Agent>> {
+    /// Returns the live agent of a `become` user, or of the login user for `None`, and starts one
+    /// if there is none.
+    async fn agent(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        user: Option<&Become>,
+    ) -> Result<Arc<Agent>> {
         let slot = self.agents().entry(user.cloned()).or_default().clone();
         let start = || {
             let (host, shared, user) = (self.clone(), shared.clone(), user.cloned());
@@ -331,21 +449,38 @@ impl Host {
         slot.obtain(|agent| agent.alive(), start).await
     }
 
-    /// Starts an agent for a user, reconnecting if the transport turns out to be dead, and takes the run's lock on the host if it needs
-    /// one. Returns an existing agent if one runs as that user.
-    async fn start(self: &Arc<Self>, shared: &Arc<Shared>, user: Option<&Become>) -> Result<Arc<Agent>> {
+    /// Starts an agent for a user, reconnecting if the transport turns out to be dead, and takes
+    /// the run's lock on the host if it needs one. Returns an existing agent if one runs as that
+    /// user.
+    async fn start(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        user: Option<&Become>,
+    ) -> Result<Arc<Agent>> {
         // Hold one permit for both steps: ssh closes a connection that is idle for a minute, and
         // logging in to many hosts can take that long.
         let _turn = shared.connecting.acquire().await.map_err(closed)?;
         let transport = self.transport(shared).await?;
         let started = match self.start_via(&transport, shared, user).await {
-            Err(StartError::NoChannel(error)) => self.start_on_new_connection(shared, user, *error).await?,
+            Err(StartError::NoChannel(error)) => {
+                self.start_on_new_connection(shared, user, *error).await?
+            }
             // Hardened hosts forbid execution from the directories that a user without a home
             // directory can write to.
             Err(StartError::NoDirectory(error)) => {
-                let root = user.filter(|user| user.user != "root").map(|user| Become { user: "root".into(), ..user.clone() });
+                let root = user
+                    .filter(|user| user.user != "root")
+                    .map(|user| Become { user: "root".into(), ..user.clone() });
                 let Some(root) = root else { return Err(error) };
-                if bootstrap::share(&self.connection.host, &transport, &shared.program, self.other(Some(&root))).await.is_err() {
+                if bootstrap::share(
+                    &self.connection.host,
+                    &transport,
+                    &shared.program,
+                    self.other(Some(&root)),
+                )
+                .await
+                .is_err()
+                {
                     return Err(error);
                 }
                 self.start_via(&transport, shared, user).await?
@@ -357,7 +492,11 @@ impl Host {
             }
             other => other?,
         };
-        let same = self.agents().values().filter_map(|slot| slot.present()).find(|agent| agent.user == started.user && agent.alive());
+        let same = self
+            .agents()
+            .values()
+            .filter_map(|slot| slot.present())
+            .find(|agent| agent.user == started.user && agent.alive());
         if let Some(same) = same {
             // Anything the new agent reported has already been handled.
             return Ok(same);
@@ -374,7 +513,10 @@ impl Host {
         if let Some((resumed, login)) = shared.resumed().zip(self.login_agent()) {
             resumed.look_again(&self.connection.host, &login).await?;
         }
-        agent.notices.iter().for_each(|notice| shared.tell(format!("{}: {notice}", self.connection.host)));
+        agent
+            .notices
+            .iter()
+            .for_each(|notice| shared.tell(format!("{}: {notice}", self.connection.host)));
         shared.owed.note(&agent, &owed, true);
         Ok(agent)
     }
@@ -386,12 +528,20 @@ impl Host {
 
     /// Starts an agent over a dedicated connection, because the host allows no more sessions on the
     /// existing connection. The connection closes with the agent.
-    async fn start_on_new_connection(&self, shared: &Shared, user: Option<&Become>, refused: Diagnostic) -> Result<Agent> {
+    async fn start_on_new_connection(
+        &self,
+        shared: &Shared,
+        user: Option<&Become>,
+        refused: Diagnostic,
+    ) -> Result<Agent> {
         // The extra connections of other users may be full as well.
         let taken = self.agents().values().filter(|slot| slot.present().is_some()).count();
         let mut refused = Box::new(refused);
         for number in (taken + 1)..(taken + 4) {
-            tracing::debug!(host = self.name(), "no session is left on the connection; opening another");
+            tracing::debug!(
+                host = self.name(),
+                "no session is left on the connection; opening another"
+            );
             let transport = shared.open(&self.connection.further(number + 1)).await?;
             match self.start_via(&transport, shared, user).await {
                 Err(StartError::NoChannel(error)) => refused = error,
@@ -402,7 +552,12 @@ impl Host {
     }
 
     /// Starts an agent over this transport and waits for its greeting.
-    async fn start_via(&self, transport: &Transport, shared: &Shared, user: Option<&Become>) -> Result<Agent, StartError> {
+    async fn start_via(
+        &self,
+        transport: &Transport,
+        shared: &Shared,
+        user: Option<&Become>,
+    ) -> Result<Agent, StartError> {
         let host = &self.connection.host;
         let starting = async {
             let claimant = shared.claimant();
@@ -451,16 +606,27 @@ impl PendingResponse {
     }
 }
 
-/// Returns true if a request removes a user account. That stops the user's agents, so it must not be sent before they are done.
+/// Returns true if a request removes a user account. That stops the user's agents, so it must not
+/// be sent before they are done.
 pub(crate) fn ends_agents(request: &Request) -> bool {
     removed_user(request).is_some()
 }
 
 /// Returns the name of the account that a request removes.
 fn removed_user(request: &Request) -> Option<String> {
-    let removes =
-        request.live && request.module == "user" && request.args.get("state").is_some_and(|state| state.as_str() == Some("absent"));
-    removes.then(|| request.args.get("name").or_else(|| request.args.get("user"))?.as_str().map(str::to_owned)).flatten()
+    let removes = request.live
+        && request.module == "user"
+        && request.args.get("state").is_some_and(|state| state.as_str() == Some("absent"));
+    removes
+        .then(|| {
+            request
+                .args
+                .get("name")
+                .or_else(|| request.args.get("user"))?
+                .as_str()
+                .map(str::to_owned)
+        })
+        .flatten()
 }
 
 /// Returns the error for a closed semaphore of connections.
@@ -497,7 +663,10 @@ mod tests {
         let removal = [("name", "joe"), ("state", "absent")];
         assert_eq!(removed_user(&request("user", true, &removal)).as_deref(), Some("joe"));
         assert_eq!(removed_user(&request("user", false, &removal)), None, "a plan removes nobody");
-        assert_eq!(removed_user(&request("user", true, &[("name", "joe"), ("state", "present")])), None);
+        assert_eq!(
+            removed_user(&request("user", true, &[("name", "joe"), ("state", "present")])),
+            None
+        );
         assert_eq!(removed_user(&request("group", true, &removal)), None);
     }
 }

@@ -89,7 +89,8 @@ impl Shared {
         let listener = self.listener.lock().unwrap_or_else(PoisonError::into_inner).clone();
         listener.iter().for_each(|listener| listener(Diagnostic::input(text.clone())));
     }
-    /// Opens the transport to a host, over the bus if that carries this connection, or reuses an open one.
+    /// Opens the transport to a host, over the bus if that carries this connection, or reuses an
+    /// open one.
     async fn open(&self, connection: &Connection) -> Result<Transport> {
         match self.bus.get().filter(|_| Bus::carries(connection)) {
             Some(bus) => bus.open(connection).await,
@@ -109,11 +110,13 @@ impl Shared {
 }
 
 impl Remotes {
-    /// Creates an empty pool of connections that serves files from `contents` and uses this program as the agent.
+    /// Creates an empty pool of connections that serves files from `contents` and uses this program
+    /// as the agent.
     pub fn new(contents: Arc<Contents>) -> Remotes {
         Remotes::build(contents, Program::own())
     }
-    /// Creates a pool of connections as `new` does, with the `engine` executable `program` as the agent.
+    /// Creates a pool of connections as `new` does, with the `engine` executable `program` as the
+    /// agent.
     pub fn with_program(contents: Arc<Contents>, program: &Path) -> Remotes {
         Remotes::build(contents, Program::at(program))
     }
@@ -139,21 +142,25 @@ impl Remotes {
     pub(crate) fn keep_agent_in(&self, host: &str, folder: &str) {
         self.shared.program.place(host, folder);
     }
-    /// Sets the run for which agents started from now on lock their hosts against other runs; with `None` they take no lock. Also forgets
-    /// pending handlers and the resumed run.
+    /// Sets the run for which agents started from now on lock their hosts against other runs; with
+    /// `None` they take no lock. Also forgets pending handlers and the resumed run.
     pub fn claim(&self, claimant: Option<LockingRun>) {
         // Handlers that were pending during the plan may have run since.
         self.shared.owed.forget();
         *self.shared.resumed.lock().unwrap_or_else(PoisonError::into_inner) = None;
-        *self.shared.claimant.lock().unwrap_or_else(PoisonError::into_inner) = claimant.map(Arc::new);
+        *self.shared.claimant.lock().unwrap_or_else(PoisonError::into_inner) =
+            claimant.map(Arc::new);
     }
-    /// Sets the run that is being resumed, so that agents started from now on check that it is still unfinished.
+    /// Sets the run that is being resumed, so that agents started from now on check that it is
+    /// still unfinished.
     pub(crate) fn resume(&self, resumed: ResumedRun) {
-        *self.shared.resumed.lock().unwrap_or_else(PoisonError::into_inner) = Some(Arc::new(resumed));
+        *self.shared.resumed.lock().unwrap_or_else(PoisonError::into_inner) =
+            Some(Arc::new(resumed));
     }
     /// Sets the callback that receives warnings about hosts.
     pub fn hear(&self, listener: impl Fn(Diagnostic) + Send + Sync + 'static) {
-        *self.shared.listener.lock().unwrap_or_else(PoisonError::into_inner) = Some(Arc::new(listener));
+        *self.shared.listener.lock().unwrap_or_else(PoisonError::into_inner) =
+            Some(Arc::new(listener));
     }
     /// Reaches hosts over this bus from now on. Only the first call has an effect.
     pub fn join(&self, bus: Bus) {
@@ -185,21 +192,36 @@ impl Remotes {
     /// # Errors
     /// Kind `Unreachable` if the host is unreachable, rejects the key or drops the connection;
     /// `Failed` or `NoUser` if privilege escalation fails.
-    pub async fn run(&self, connection: &Connection, user: Option<&Become>, request: Request) -> Result<Response> {
+    pub async fn run(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+        request: Request,
+    ) -> Result<Response> {
         self.ask(connection, user, Box::new(request)).await?.answer().await
     }
     /// Sends a module request as `run` does, but returns without waiting for the response.
     ///
     /// # Errors
     /// As for [`Remotes::run`].
-    pub async fn ask(&self, connection: &Connection, user: Option<&Become>, request: Box<Request>) -> Result<PendingResponse> {
+    pub async fn ask(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+        request: Box<Request>,
+    ) -> Result<PendingResponse> {
         self.host(connection).ask(&self.shared, user, request).await
     }
     /// Runs a command line over the bare transport, without an agent: for `raw`.
     ///
     /// # Errors
     /// Kind `Unreachable`, as for [`Remotes::run`].
-    pub async fn raw(&self, connection: &Connection, user: Option<&Become>, line: &str) -> Result<::host::Output> {
+    pub async fn raw(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+        line: &str,
+    ) -> Result<::host::Output> {
         self.host(connection).raw(&self.shared, user, line).await
     }
     /// Drops the agents of a host, for `meta: reset_connection` and after a reboot.
@@ -214,13 +236,13 @@ impl Remotes {
     pub fn timings(&self) -> Vec<Timing> {
         self.shared.timings.all()
     }
-    /// Takes the handlers that earlier runs notified but did not run for a play on a host, as the agents started so far report; each is
-    /// returned once. Those of the run `but` stay pending.
+    /// Takes the handlers that earlier runs notified but did not run for a play on a host, as the
+    /// agents started so far report; each is returned once. Those of the run `but` stay pending.
     pub fn take_owed(&self, host: &str, play: &str, but: Option<&str>) -> Vec<PendingHandler> {
         self.shared.owed.take(host, play, but)
     }
-    /// Clears on a host the pending handlers of a play that this run notified or took over, and those of the run `resumed`, except those
-    /// named in `left`.
+    /// Clears on a host the pending handlers of a play that this run notified or took over, and
+    /// those of the run `resumed`, except those named in `left`.
     pub async fn settle(&self, host: &str, play: &str, left: &[String], resumed: Option<&str>) {
         for (agent, done) in self.shared.owed.settle(host, play, left, resumed) {
             agent.settle(done).await;
@@ -246,7 +268,8 @@ impl Remotes {
         let mut own: HashMap<&str, Vec<HostRun>> = HashMap::default();
         run.hosts.iter().for_each(|host| own.entry(&host.host).or_default().push(host.clone()));
         let close = |host: &Arc<Host>| {
-            let (host, run) = (host.clone(), with_hosts(run, own.get(host.name()).cloned().unwrap_or_default()));
+            let (host, run) =
+                (host.clone(), with_hosts(run, own.get(host.name()).cloned().unwrap_or_default()));
             async move { host.close(run, well).await }
         };
         let closed = futures::future::join_all(hosts.iter().map(close)).await;
@@ -256,11 +279,17 @@ impl Remotes {
         }
         troubles
     }
-    /// Returns the ids of a project's runs that were interrupted on a host, as the agent of `user` sees them.
+    /// Returns the ids of a project's runs that were interrupted on a host, as the agent of `user`
+    /// sees them.
     ///
     /// # Errors
     /// As for [`Remotes::run`].
-    pub async fn broken(&self, connection: &Connection, user: Option<&Become>, project: &str) -> Result<Vec<String>> {
+    pub async fn broken(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+        project: &str,
+    ) -> Result<Vec<String>> {
         self.host(connection).broken(&self.shared, user, project).await
     }
     /// Records on a host that a run applies a saved plan. If another run has applied it already,
@@ -268,14 +297,23 @@ impl Remotes {
     ///
     /// # Errors
     /// As for [`Remotes::run`], and kind `Failed` if earlier use cannot be determined.
-    pub async fn use_plan(&self, connection: &Connection, plan: &str, run: &messages::RunIdentity) -> Result<Option<String>> {
+    pub async fn use_plan(
+        &self,
+        connection: &Connection,
+        plan: &str,
+        run: &messages::RunIdentity,
+    ) -> Result<Option<String>> {
         self.host(connection).use_plan(&self.shared, plan, run).await
     }
     /// Returns a host's record of applying a saved plan, if any.
     ///
     /// # Errors
     /// As for [`Remotes::run`], and kind `Failed` if the record cannot be read.
-    pub async fn find_plan(&self, connection: &Connection, plan: &str) -> Result<Option<messages::PlanUse>> {
+    pub async fn find_plan(
+        &self,
+        connection: &Connection,
+        plan: &str,
+    ) -> Result<Option<messages::PlanUse>> {
         self.host(connection).find_plan(&self.shared, plan).await
     }
     /// Records on a host that a saved plan was fully applied on all its hosts.
@@ -290,64 +328,124 @@ impl Remotes {
     ///
     /// # Errors
     /// As for [`Remotes::run`].
-    pub async fn leave_open(&self, connection: &Connection, user: Option<&Become>, path: Option<String>, why: String) -> Result<()> {
-        self.host(connection).tell_planner(&self.shared, user, ToAgent::LeaveOpen { path, why }).await
+    pub async fn leave_open(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+        path: Option<String>,
+        why: String,
+    ) -> Result<()> {
+        self.host(connection)
+            .tell_planner(&self.shared, user, ToAgent::LeaveOpen { path, why })
+            .await
     }
     /// Records in a host's plan that a task may or may not run, so anything it would create may
     /// exist from now on. `what` names the task.
     ///
     /// # Errors
     /// As for [`Remotes::run`].
-    pub async fn may_run(&self, connection: &Connection, user: Option<&Become>, request: Box<Request>, what: String) -> Result<()> {
-        self.host(connection).tell_planner(&self.shared, user, ToAgent::MayRun { request, what }).await
+    pub async fn may_run(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+        request: Box<Request>,
+        what: String,
+    ) -> Result<()> {
+        self.host(connection)
+            .tell_planner(&self.shared, user, ToAgent::MayRun { request, what })
+            .await
     }
-    /// Returns the state of the timed rollback `id` on a host. `disarm` cancels it, so that the changes stay.
+    /// Returns the state of the timed rollback `id` on a host. `disarm` cancels it, so that the
+    /// changes stay.
     ///
     /// # Errors
     /// As for [`Remotes::run`].
-    pub async fn look_at_guard(&self, connection: &Connection, user: Option<&Become>, id: &str, disarm: bool) -> Result<RollbackState> {
+    pub async fn look_at_guard(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+        id: &str,
+        disarm: bool,
+    ) -> Result<RollbackState> {
         self.host(connection).look_at_guard(&self.shared, user, id, disarm).await
     }
-    /// Opens the SSH port in a firewall that the run `run` has enabled. Returns the port and the firewall if it opened one.
+    /// Opens the SSH port in a firewall that the run `run` has enabled. Returns the port and the
+    /// firewall if it opened one.
     ///
     /// # Errors
     /// As for [`Remotes::run`].
-    pub async fn let_in(&self, connection: &Connection, user: Option<&Become>, run: &str) -> Result<Option<String>> {
+    pub async fn let_in(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+        run: &str,
+    ) -> Result<Option<String>> {
         self.host(connection).let_in(&self.shared, user, run).await
     }
-    /// Returns why a host's firewall would refuse new logins after the plan is applied, if it would.
+    /// Returns why a host's firewall would refuse new logins after the plan is applied, if it
+    /// would.
     ///
     /// # Errors
     /// As for [`Remotes::run`].
-    pub async fn would_shut(&self, connection: &Connection, user: Option<&Become>) -> Result<Option<String>> {
+    pub async fn would_shut(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+    ) -> Result<Option<String>> {
         self.host(connection).would_shut(&self.shared, user).await
     }
     /// Rolls back a run's changes to login access on a host.
     ///
     /// # Errors
     /// As for [`Remotes::run`].
-    pub async fn put_back(&self, connection: &Connection, user: Option<&Become>, run: &str) -> Result<RollbackState> {
+    pub async fn put_back(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+        run: &str,
+    ) -> Result<RollbackState> {
         self.host(connection).put_back(&self.shared, user, run).await
     }
-    /// Records on a host that the result of a failed step is final, so that a resumed run does not repeat it.
-    pub async fn stand(&self, connection: &Connection, user: Option<&Become>, step: Box<messages::Step>) {
+    /// Records on a host that the result of a failed step is final, so that a resumed run does not
+    /// repeat it.
+    pub async fn stand(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+        step: Box<messages::Step>,
+    ) {
         self.host(connection).stand(user, step).await;
     }
-    /// Returns each pair of connection and `become` user that has a live agent on a host; `None` stands for the login user.
+    /// Returns each pair of connection and `become` user that has a live agent on a host; `None`
+    /// stands for the login user.
     pub fn ways(&self, host: &str) -> Vec<(Connection, Option<Become>)> {
         let hosts = self.hosts().named(host).to_vec();
-        hosts.iter().flat_map(|host| host.users().into_iter().map(|user| (host.connection().clone(), user))).collect()
+        hosts
+            .iter()
+            .flat_map(|host| host.users().into_iter().map(|user| (host.connection().clone(), user)))
+            .collect()
     }
-    /// Returns the resources in a user's ledger on a host that would be left undeclared if the run ended now.
+    /// Returns the resources in a user's ledger on a host that would be left undeclared if the run
+    /// ended now.
     ///
     /// # Errors
     /// As for [`Remotes::run`].
-    pub async fn undeclared(&self, connection: &Connection, user: Option<&Become>, run: &ledger::Run) -> Result<Undeclared> {
+    pub async fn undeclared(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+        run: &ledger::Run,
+    ) -> Result<Undeclared> {
         let own = run.hosts.iter().filter(|host| host.host == connection.host).cloned().collect();
         self.host(connection).undeclared(&self.shared, user, with_hosts(run, own)).await
     }
-    /// Sends a request to every live agent of a host, and returns without waiting for the responses.
-    pub(crate) async fn ask_running_agents(&self, host: &str, request: &Request) -> Vec<PendingResponse> {
+    /// Sends a request to every live agent of a host, and returns without waiting for the
+    /// responses.
+    pub(crate) async fn ask_running_agents(
+        &self,
+        host: &str,
+        request: &Request,
+    ) -> Vec<PendingResponse> {
         let (hosts, mut pending) = (self.hosts().named(host).to_vec(), Vec::new());
         for host in hosts {
             pending.extend(host.ask_running_agents(request).await);
@@ -368,14 +466,24 @@ impl Remotes {
     ///
     /// # Errors
     /// As for [`Remotes::run`], and kind `Failed` if the ledger cannot be written.
-    pub async fn rename_project(&self, connection: &Connection, user: Option<&Become>, project: &str, to: Option<&str>) -> Result<usize> {
+    pub async fn rename_project(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+        project: &str,
+        to: Option<&str>,
+    ) -> Result<usize> {
         self.host(connection).rename_project(&self.shared, user, project, to).await
     }
     /// Reads a user's ledger of managed resources from a host.
     ///
     /// # Errors
     /// As for [`Remotes::run`].
-    pub async fn ledger(&self, connection: &Connection, user: Option<&Become>) -> Result<HostLedger> {
+    pub async fn ledger(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+    ) -> Result<HostLedger> {
         self.host(connection).ledger(&self.shared, user).await
     }
     /// Prevents the agents of all hosts from starting requests that were pipelined ahead of their
@@ -407,6 +515,7 @@ impl Remotes {
 /// Returns a copy of `run` with only these hosts.
 fn with_hosts(run: &ledger::Run, hosts: Vec<HostRun>) -> ledger::Run {
     let ledger::Run { id, project, by, began, ended, hosts: _, clone } = run;
-    let (id, project, by, began, ended) = (id.clone(), project.clone(), by.clone(), began.clone(), ended.clone());
+    let (id, project, by, began, ended) =
+        (id.clone(), project.clone(), by.clone(), began.clone(), ended.clone());
     ledger::Run { id, project, by, began, ended, hosts, clone: clone.clone() }
 }

@@ -28,12 +28,21 @@ impl PackageLists {
         PackageLists { shared, found: Mutex::default() }
     }
 
-    /// Returns the file lists of these packages from hosts of the run that have them installed. Cached for each set of names.
+    /// Returns the file lists of these packages from hosts of the run that have them installed.
+    /// Cached for each set of names.
     pub(crate) async fn find(&self, mut names: Vec<String>) -> Found {
         names.sort();
-        let slot = self.found.lock().unwrap_or_else(PoisonError::into_inner).entry(names.clone()).or_default().clone();
+        let slot = self
+            .found
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .entry(names.clone())
+            .or_default()
+            .clone();
         let shared = self.shared.clone();
-        slot.obtain(|_| true, || async move { Ok(Arc::new(ask_hosts(&shared, names).await)) }).await.unwrap_or_default()
+        slot.obtain(|_| true, || async move { Ok(Arc::new(ask_hosts(&shared, names).await)) })
+            .await
+            .unwrap_or_default()
     }
 }
 
@@ -45,13 +54,19 @@ async fn ask_hosts(shared: &Weak<Shared>, names: Vec<String>) -> Vec<PackageFile
     hosts.sort_by(|one, other| one.name().cmp(other.name()));
     let mut found: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for some in hosts.chunks(MAX_CONCURRENT_QUERIES) {
-        let answers = some.iter().map(|host| tokio::time::timeout(QUERY_TIMEOUT, host.package_files(&names)));
-        for PackageFiles { name, paths } in futures::future::join_all(answers).await.into_iter().flatten().flatten() {
+        let answers =
+            some.iter().map(|host| tokio::time::timeout(QUERY_TIMEOUT, host.package_files(&names)));
+        for PackageFiles { name, paths } in
+            futures::future::join_all(answers).await.into_iter().flatten().flatten()
+        {
             found.entry(name).or_default().extend(paths);
         }
         if found.len() == names.len() {
             break;
         }
     }
-    found.into_iter().map(|(name, paths)| PackageFiles { name, paths: paths.into_iter().collect() }).collect()
+    found
+        .into_iter()
+        .map(|(name, paths)| PackageFiles { name, paths: paths.into_iter().collect() })
+        .collect()
 }

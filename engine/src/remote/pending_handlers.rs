@@ -16,8 +16,8 @@ pub(crate) struct PendingHandlers(Mutex<State>);
 struct State {
     /// By host and play, then by the notified name.
     plays: HashMap<(String, String), IndexMap<String, Vec<Entry>>>,
-    /// Everything that this run has asked an agent to record. Inventory hosts on one machine share a file, so an agent that starts late
-    /// may report these as if an earlier run had left them.
+    /// Everything that this run has asked an agent to record. Inventory hosts on one machine share
+    /// a file, so an agent that starts late may report these as if an earlier run had left them.
     own: HashSet<PendingHandler>,
 }
 
@@ -34,7 +34,8 @@ impl PendingHandlers {
         *self.lock() = State::default();
     }
 
-    /// Records handlers as pending at an agent: found there from an earlier run if `is_leftover`, else about to be recorded for this one.
+    /// Records handlers as pending at an agent: found there from an earlier run if `is_leftover`,
+    /// else about to be recorded for this one.
     pub(crate) fn note(&self, agent: &Arc<Agent>, handlers: &[PendingHandler], is_leftover: bool) {
         if handlers.is_empty() {
             return;
@@ -49,17 +50,25 @@ impl PendingHandlers {
             let play = state.plays.entry((handler.host.clone(), handler.play.clone())).or_default();
             let entries = play.entry(handler.handler.clone()).or_default();
             // A leftover remains a leftover, even if this run also notifies it.
-            if !entries.iter().any(|entry| entry.handler == *handler && entry.agent.ptr_eq(&agent)) {
+            if !entries.iter().any(|entry| entry.handler == *handler && entry.agent.ptr_eq(&agent))
+            {
                 entries.push(Entry { handler: handler.clone(), agent: agent.clone(), is_leftover });
             }
         }
     }
 
-    /// Returns the handlers that earlier runs left for a play on a host, each only once. Those of the run `except` stay.
+    /// Returns the handlers that earlier runs left for a play on a host, each only once. Those of
+    /// the run `except` stay.
     pub(crate) fn take(&self, host: &str, play: &str, except: Option<&str>) -> Vec<PendingHandler> {
         let mut state = self.lock();
-        let entries = state.plays.get_mut(&(host.to_owned(), play.to_owned())).into_iter().flat_map(IndexMap::values_mut).flatten();
-        let leftovers = entries.filter(|entry| entry.is_leftover && except != Some(entry.handler.run.as_str()));
+        let entries = state
+            .plays
+            .get_mut(&(host.to_owned(), play.to_owned()))
+            .into_iter()
+            .flat_map(IndexMap::values_mut)
+            .flatten();
+        let leftovers =
+            entries.filter(|entry| entry.is_leftover && except != Some(entry.handler.run.as_str()));
         let taken = leftovers.map(|entry| {
             entry.is_leftover = false;
             entry.handler.clone()
@@ -67,13 +76,26 @@ impl PendingHandlers {
         taken.collect()
     }
 
-    /// Removes a play's handlers on a host that this run notified or took over, and those of the run `resumed`, except those named in
-    /// `remaining`.
-    pub(crate) fn settle(&self, host: &str, play: &str, remaining: &[String], resumed: Option<&str>) -> ByAgent {
+    /// Removes a play's handlers on a host that this run notified or took over, and those of the
+    /// run `resumed`, except those named in `remaining`.
+    pub(crate) fn settle(
+        &self,
+        host: &str,
+        play: &str,
+        remaining: &[String],
+        resumed: Option<&str>,
+    ) -> ByAgent {
         let remaining: HashSet<&String> = remaining.iter().collect();
-        let all = self.lock().plays.get(&(host.to_owned(), play.to_owned())).map(|names| names.keys().cloned().collect::<Vec<_>>());
-        let names: Vec<String> = all.into_iter().flatten().filter(|name| !remaining.contains(name)).collect();
-        self.remove(host, play, &names, |entry| !entry.is_leftover || resumed == Some(entry.handler.run.as_str()))
+        let all = self
+            .lock()
+            .plays
+            .get(&(host.to_owned(), play.to_owned()))
+            .map(|names| names.keys().cloned().collect::<Vec<_>>());
+        let names: Vec<String> =
+            all.into_iter().flatten().filter(|name| !remaining.contains(name)).collect();
+        self.remove(host, play, &names, |entry| {
+            !entry.is_leftover || resumed == Some(entry.handler.run.as_str())
+        })
     }
 
     /// Removes a play's handlers with these names on a host, unless an earlier run left them.
@@ -86,11 +108,20 @@ impl PendingHandlers {
         self.remove(host, play, names, |_| true)
     }
 
-    /// Removes the entries with these names for which `is_done` holds. Returns them, except those whose agent is gone.
-    fn remove(&self, host: &str, play: &str, names: &[String], is_done: impl Fn(&Entry) -> bool) -> ByAgent {
+    /// Removes the entries with these names for which `is_done` holds. Returns them, except those
+    /// whose agent is gone.
+    fn remove(
+        &self,
+        host: &str,
+        play: &str,
+        names: &[String],
+        is_done: impl Fn(&Entry) -> bool,
+    ) -> ByAgent {
         let mut state = self.lock();
         let mut removed = ByAgent::new();
-        let Some(by_name) = state.plays.get_mut(&(host.to_owned(), play.to_owned())) else { return removed };
+        let Some(by_name) = state.plays.get_mut(&(host.to_owned(), play.to_owned())) else {
+            return removed;
+        };
         for name in names {
             let Some(entries) = by_name.get_mut(name) else { continue };
             for entry in entries.extract_if(.., |entry| is_done(entry)) {

@@ -44,21 +44,33 @@ impl ResumedRun {
         if !self.hosts.contains(host) || login.broken(&self.project).await?.contains(&self.run) {
             return Ok(());
         }
-        let error = Diagnostic::new(Kind::Unreachable, format!("the apply that was to be resumed on {host} has come to its end by itself"));
-        Err(Box::new(error.note("nothing was changed for this one").hint("without `--resume`, all of it is done once more")))
+        let error = Diagnostic::new(
+            Kind::Unreachable,
+            format!("the apply that was to be resumed on {host} has come to its end by itself"),
+        );
+        Err(Box::new(
+            error
+                .note("nothing was changed for this one")
+                .hint("without `--resume`, all of it is done once more"),
+        ))
     }
 }
 
 /// Returns the current user and machine as `user@machine`.
 pub(crate) fn somebody() -> String {
-    let user = ["USER", "LOGNAME"].iter().find_map(|name| std::env::var(name).ok()).filter(|user| !user.is_empty());
-    let user = user.or_else(super::own_name).unwrap_or_else(|| rustix::process::geteuid().as_raw().to_string());
+    let user = ["USER", "LOGNAME"]
+        .iter()
+        .find_map(|name| std::env::var(name).ok())
+        .filter(|user| !user.is_empty());
+    let user = user
+        .or_else(super::own_name)
+        .unwrap_or_else(|| rustix::process::geteuid().as_raw().to_string());
     format!("{user}@{}", rustix::system::uname().nodename().to_string_lossy())
 }
 
 impl LockingRun {
-    /// Acquires the lock on a host through an agent, waiting for another run up to the timeout, and starts the heartbeat. Returns the
-    /// handlers that earlier runs left pending.
+    /// Acquires the lock on a host through an agent, waiting for another run up to the timeout, and
+    /// starts the heartbeat. Returns the handlers that earlier runs left pending.
     pub(super) async fn take(&self, host: &str, agent: &Agent) -> Result<Vec<PendingHandler>> {
         let began = Instant::now();
         let (mut told, mut claimed) = (None, agent.claimed.clone());
@@ -68,29 +80,51 @@ impl LockingRun {
                 None => agent.lock(self.claim.clone()).await?,
             };
             if let Some(why) = trouble {
-                (self.tell)(Diagnostic::input(format!("{host}: other runs will not wait for this one: {why}")));
+                (self.tell)(Diagnostic::input(format!(
+                    "{host}: other runs will not wait for this one: {why}"
+                )));
             }
-            notices.into_iter().for_each(|notice| (self.tell)(Diagnostic::input(format!("{host}: {notice}"))));
+            notices
+                .into_iter()
+                .for_each(|notice| (self.tell)(Diagnostic::input(format!("{host}: {notice}"))));
             let Some(holder) = holder else {
                 agent.beat();
                 return Ok(owed);
             };
             let RunIdentity { project, by, since, .. } = &holder;
             // A timeout of zero never waits, even for leftover processes.
-            let patience =
-                self.patience.max(doing.as_ref().filter(|_| !self.patience.is_zero()).map_or(Duration::ZERO, |_| LEFTOVER_PROCESS_TIMEOUT));
+            let patience = self.patience.max(
+                doing
+                    .as_ref()
+                    .filter(|_| !self.patience.is_zero())
+                    .map_or(Duration::ZERO, |_| LEFTOVER_PROCESS_TIMEOUT),
+            );
             let left = patience.saturating_sub(began.elapsed());
-            let what = doing.map(|program| format!(": `{program}` comes to its end, though that run is gone")).unwrap_or_default();
+            let what = doing
+                .map(|program| format!(": `{program}` comes to its end, though that run is gone"))
+                .unwrap_or_default();
             if left.is_zero() {
-                let waited = if patience.is_zero() { String::new() } else { format!(" after {} s", patience.as_secs()) };
-                let error =
-                    Diagnostic::new(Kind::Unreachable, format!("{host} is still being changed by {by}, since {since}{waited}{what}"));
-                let error = error.note(format!("by a run of the project {project}; nothing was changed for this one"));
-                return Err(Box::new(error.hint("`--lock-timeout SECONDS` waits longer; a run that was killed holds nothing")));
+                let waited = if patience.is_zero() {
+                    String::new()
+                } else {
+                    format!(" after {} s", patience.as_secs())
+                };
+                let error = Diagnostic::new(
+                    Kind::Unreachable,
+                    format!("{host} is still being changed by {by}, since {since}{waited}{what}"),
+                );
+                let error = error.note(format!(
+                    "by a run of the project {project}; nothing was changed for this one"
+                ));
+                return Err(Box::new(error.hint(
+                    "`--lock-timeout SECONDS` waits longer; a run that was killed holds nothing",
+                )));
             }
             let now = Some((holder.clone(), what.clone()));
             if told != now {
-                (self.tell)(Diagnostic::input(format!("waiting for {host}: {by} changes it since {since} (project {project}){what}")));
+                (self.tell)(Diagnostic::input(format!(
+                    "waiting for {host}: {by} changes it since {since} (project {project}){what}"
+                )));
                 told = now;
             }
             tokio::time::sleep(left.min(LOCK_POLL_INTERVAL)).await;

@@ -21,8 +21,8 @@ pub(crate) fn without_name(text: &str, host: &str) -> Option<String> {
     while let Some(at) = rest.find(host) {
         let (before, after) = (&rest[..at], &rest[at + host.len()..]);
         let is_part = |c: char| c.is_alphanumeric() || c == '_' || c == '-';
-        let whole =
-            !before.chars().next_back().or(out.chars().next_back()).is_some_and(is_part) && !after.chars().next().is_some_and(is_part);
+        let whole = !before.chars().next_back().or(out.chars().next_back()).is_some_and(is_part)
+            && !after.chars().next().is_some_and(is_part);
         out.push_str(before);
         out.push_str(if whole { OWN_NAME } else { host });
         rest = after;
@@ -32,12 +32,15 @@ pub(crate) fn without_name(text: &str, host: &str) -> Option<String> {
     found.then_some(out)
 }
 
-/// Replaces the host's name and all IPv4 addresses in a message with placeholders, so that messages of several hosts can be grouped.
+/// Replaces the host's name and all IPv4 addresses in a message with placeholders, so that messages
+/// of several hosts can be grouped.
 pub(crate) fn common(text: &str, host: &str) -> String {
     // In an error message, template syntax would look like a variable that failed to render.
-    let without = |text: String| text.replace(&format!(" of {OWN_NAME}"), "").replace(OWN_NAME, HOST);
+    let without =
+        |text: String| text.replace(&format!(" of {OWN_NAME}"), "").replace(OWN_NAME, HOST);
     let text = without_name(text, host).map_or(Cow::Borrowed(text), |text| without(text).into());
-    let is_address = |word: &str| word.split('.').count() == 4 && word.parse::<std::net::Ipv4Addr>().is_ok();
+    let is_address =
+        |word: &str| word.split('.').count() == 4 && word.parse::<std::net::Ipv4Addr>().is_ok();
     let mut out = String::with_capacity(text.len());
     let mut word = String::new();
     for c in text.chars().chain(['\n']) {
@@ -68,7 +71,11 @@ mod tests {
     fn only_whole_names_are_the_hosts_own() {
         for (text, host, expected) in [
             ("/srv/web-1/x", "web-1", Some("/srv/{{ inventory_hostname }}/x")),
-            ("web-1 and web-1.example.org", "web-1", Some("{{ inventory_hostname }} and {{ inventory_hostname }}.example.org")),
+            (
+                "web-1 and web-1.example.org",
+                "web-1",
+                Some("{{ inventory_hostname }} and {{ inventory_hostname }}.example.org"),
+            ),
             ("web-10 and my-web-1", "web-1", None),
             ("web-1web-1", "web-1", None),
             ("{{ inventory_hostname }} is web-1", "web-1", None),

@@ -13,7 +13,9 @@ use super::legible;
 use super::legible::{line, lines};
 use super::minimal::Minimal;
 use super::paint::Paint;
-use crate::event::{Changed, Counts, Event, FAILED_WHEN, Notice, Observer, Status, TaskName, TaskResult};
+use crate::event::{
+    Changed, Counts, Event, FAILED_WHEN, Notice, Observer, Status, TaskName, TaskResult,
+};
 use crate::playbook::short_name;
 use crate::vars::lock;
 pub use console::Console;
@@ -112,8 +114,15 @@ struct State {
 impl AnsibleOutput {
     /// Creates the output, and prints the `DRY RUN` banner if check mode markers apply.
     pub fn new(style: Style, console: Console, paint: Paint) -> AnsibleOutput {
-        let familiar =
-            AnsibleOutput { paint, style, layout: ResultLayout::default(), console, events: None, alone: None, state: Mutex::default() };
+        let familiar = AnsibleOutput {
+            paint,
+            style,
+            layout: ResultLayout::default(),
+            console,
+            events: None,
+            alone: None,
+            state: Mutex::default(),
+        };
         familiar.dry_run();
         familiar
     }
@@ -140,7 +149,8 @@ impl AnsibleOutput {
         }
     }
 
-    /// Passes the host patterns of plays, keyed by play name, to the job events. Calls `patterns` only if events are emitted.
+    /// Passes the host patterns of plays, keyed by play name, to the job events. Calls `patterns`
+    /// only if events are emitted.
     pub fn know_patterns(&self, patterns: impl FnOnce() -> HashMap<String, String>) {
         if let Some(events) = &self.events {
             events.know_patterns(patterns());
@@ -159,7 +169,8 @@ impl AnsibleOutput {
         self.recap_with(counts, &IndexMap::new());
     }
 
-    /// Prints the `PLAY RECAP`, and emits the final job event with the run-wide data of `set_stats`.
+    /// Prints the `PLAY RECAP`, and emits the final job event with the run-wide data of
+    /// `set_stats`.
     pub fn recap_with(&self, counts: &[(String, Counts)], stats: &IndexMap<Option<String>, Map>) {
         self.print_pending_includes();
         let mut out = format!("\n{}\n", banner("PLAY RECAP"));
@@ -181,7 +192,11 @@ impl AnsibleOutput {
         }
         let say = || self.print_unless_results_only(&out);
         match &self.events {
-            Some(events) => events.end(all, &Value::from(stats.get(&None).cloned().unwrap_or_default()).redacted().to_json(), say),
+            Some(events) => events.end(
+                all,
+                &Value::from(stats.get(&None).cloned().unwrap_or_default()).redacted().to_json(),
+                say,
+            ),
             None => say(),
         }
     }
@@ -194,7 +209,11 @@ impl AnsibleOutput {
         let mut out = format!("\n{}\n\n", banner("CUSTOM STATS:"));
         for (host, data) in stats {
             let name = line(host.as_deref().unwrap_or("RUN"));
-            let _ = writeln!(out, "\t{name}: {}", legible::json(&details::narrow(&Value::from(data.clone()).redacted().to_json())));
+            let _ = writeln!(
+                out,
+                "\t{name}: {}",
+                legible::json(&details::narrow(&Value::from(data.clone()).redacted().to_json()))
+            );
         }
         self.print_unless_results_only(&out);
     }
@@ -204,7 +223,8 @@ impl AnsibleOutput {
         self.dry_run();
     }
 
-    /// Returns a banner for `text`, with `[CHECK MODE]` appended if `checks` is true and markers are on.
+    /// Returns a banner for `text`, with `[CHECK MODE]` appended if `checks` is true and markers
+    /// are on.
     fn mark(&self, text: &str, checks: bool) -> String {
         let mark = if checks && self.style.markers { " [CHECK MODE]" } else { "" };
         format!("\n{}", banner(&format!("{text}{mark}")))
@@ -220,7 +240,11 @@ impl AnsibleOutput {
         let kind = if task.handler { "RUNNING HANDLER" } else { "TASK" };
         let arguments = if self.style.arguments { task.arguments() } else { String::new() };
         let named = format!("{} {}", task.name, line(&arguments));
-        let say = || self.print_unless_results_only(&self.mark(&format!("{kind} [{}]", named.trim_end()), task.checks));
+        let say = || {
+            self.print_unless_results_only(
+                &self.mark(&format!("{kind} [{}]", named.trim_end()), task.checks),
+            )
+        };
         match &self.events {
             Some(events) => events.begin_task(task, say),
             None => say(),
@@ -256,14 +280,17 @@ impl AnsibleOutput {
         }
         if short_name(&task.module) == "meta" {
             self.heading(task);
-            if let Some(reason) = result.value.get("skip_reason").filter(|_| self.style.verbosity > 1) {
+            if let Some(reason) =
+                result.value.get("skip_reason").filter(|_| self.style.verbosity > 1)
+            {
                 self.console.say(&format!("META: {reason}"));
             }
         }
         // A loop's items have already been printed. Only skipped loops and failed `debug` loops get
         // a summary line.
-        let told =
-            result.looped && !(result.status == Status::Skipped || result.status == Status::Failed && short_name(&task.module) == "debug");
+        let told = result.looped
+            && !(result.status == Status::Skipped
+                || result.status == Status::Failed && short_name(&task.module) == "debug");
         if !told {
             self.line(task, host, result);
         }
@@ -292,7 +319,9 @@ impl AnsibleOutput {
             None => host.to_string(),
         };
         if !result.hidden && result.changed != Changed::No {
-            diff::of_result(result, p, self.layout.diff_context).iter().for_each(|diff| self.console.say(diff));
+            diff::of_result(result, p, self.layout.diff_context)
+                .iter()
+                .for_each(|diff| self.console.say(diff));
         }
         for warning in &result.warnings {
             let text = format!("[WARNING]: {}", lines(warning));
@@ -308,16 +337,24 @@ impl AnsibleOutput {
             self.console.say(&path_line(task));
         }
         let details = details::details(&self.style, self.layout, task, result);
-        let label = |item: &str| format!(" => (item={})", if result.hidden { "(censored due to no_log)" } else { item });
+        let label = |item: &str| {
+            format!(" => (item={})", if result.hidden { "(censored due to no_log)" } else { item })
+        };
         let item = result.item.as_deref().map(label).unwrap_or_default();
         let text = match result.status {
-            Status::Failed if result.item.is_some() => p.red(&format!("failed: [{host}]{}{details}", item.replacen(" => ", " ", 1))),
+            Status::Failed if result.item.is_some() => {
+                p.red(&format!("failed: [{host}]{}{details}", item.replacen(" => ", " ", 1)))
+            }
             Status::Failed => p.red(&format!("fatal: [{host}]: FAILED!{details}")),
             Status::Unreachable => p.red(&format!("fatal: [{host}]: UNREACHABLE!{details}")),
-            Status::Skipped if result.item.is_some() => p.cyan(&format!("skipping: [{host}]{item} {details}")),
+            Status::Skipped if result.item.is_some() => {
+                p.cyan(&format!("skipping: [{host}]{item} {details}"))
+            }
             Status::Skipped => p.cyan(&format!("skipping: [{host}]{details}")),
             Status::Unknown => p.yellow(&format!("changed: [{host}]{item}{details}")),
-            Status::Ok if result.changed == Changed::No => p.green(&format!("ok: [{host}]{item}{details}")),
+            Status::Ok if result.changed == Changed::No => {
+                p.green(&format!("ok: [{host}]{item}{details}"))
+            }
             Status::Ok => p.yellow(&format!("changed: [{host}]{item}{details}")),
         };
         self.tell(failed, &text);
@@ -334,19 +371,32 @@ impl AnsibleOutput {
     /// Prints Ansible's `[ERROR]` block for a failed task, with cause and source excerpt. Identical
     /// failures on several hosts are printed once.
     fn error(&self, task: &TaskName, result: &TaskResult) {
-        if let Some(problem) = result.problem.as_ref().filter(|_| result.value.get("reason").is_some()) {
-            return self
-                .tell(true, &self.paint.red(&complaint(&Diagnostic { notes: Vec::new(), hints: Vec::new(), ..(**problem).clone() })));
+        if let Some(problem) =
+            result.problem.as_ref().filter(|_| result.value.get("reason").is_some())
+        {
+            return self.tell(
+                true,
+                &self.paint.red(&complaint(&Diagnostic {
+                    notes: Vec::new(),
+                    hints: Vec::new(),
+                    ..(**problem).clone()
+                })),
+            );
         }
         let is_verdict = |name: &&str| matches!(result.value.get(name), Some(Value::Str(_)));
-        let judged = ["changed_when_result", "failed_when_result", "break_when_result"].iter().any(is_verdict);
+        let judged = ["changed_when_result", "failed_when_result", "break_when_result"]
+            .iter()
+            .any(is_verdict);
         let said = match result.hidden {
-            false if matches!(result.value.get("failed_when_result"), Some(Value::Bool(true))) => FAILED_WHEN.to_owned(),
+            false if matches!(result.value.get("failed_when_result"), Some(Value::Bool(true))) => {
+                FAILED_WHEN.to_owned()
+            }
             // A condition could not be evaluated, so the module's own message is unrelated.
             false if judged => result.message.clone().unwrap_or_default(),
             true => "what it said is hidden, since `no_log` holds".to_owned(),
             false => {
-                let message = result.value.get("msg").map(|message| lines(&message.to_string()).into_owned());
+                let message =
+                    result.value.get("msg").map(|message| lines(&message.to_string()).into_owned());
                 message.or_else(|| result.message.clone()).unwrap_or_default()
             }
         };
@@ -355,8 +405,10 @@ impl AnsibleOutput {
             return;
         }
         // With `failed_when`, the module itself succeeded and only the condition failed the task.
-        let by_verdict = said == FAILED_WHEN && result.value.get("failed_when_suppressed_exception").is_none();
-        let is_action = crate::playbook::controller_actions::find(short_name(&task.module)).is_some();
+        let by_verdict =
+            said == FAILED_WHEN && result.value.get("failed_when_suppressed_exception").is_none();
+        let is_action =
+            crate::playbook::controller_actions::find(short_name(&task.module)).is_some();
         let kind = if is_action || by_verdict { "Action" } else { "Module" };
         let mut text = match broken || said.starts_with("Task failed") {
             true => format!("[ERROR]: {said}\n"),
@@ -365,11 +417,21 @@ impl AnsibleOutput {
         // The source line may contain the value that `no_log` hides.
         text.extend(task.at.as_ref().map(|place| excerpt(place, !result.hidden)));
         // The cause may be on a later line of the task, or in another file such as a template.
-        let is_elsewhere =
-            |place: &&Place| task.at.as_ref().is_some_and(|at| at.line != place.line || at.source.path() != place.source.path());
+        let is_elsewhere = |place: &&Place| {
+            task.at
+                .as_ref()
+                .is_some_and(|at| at.line != place.line || at.source.path() != place.source.path())
+        };
         let cause = result.problem.as_ref().filter(|_| !result.hidden);
-        if let Some((problem, place)) = cause.and_then(|problem| Some((problem, problem.place.as_ref().filter(is_elsewhere)?))) {
-            let _ = write!(text, "\n<<< caused by >>>\n\n{}\n{}", lines(problem.words()), excerpt(place, true));
+        if let Some((problem, place)) =
+            cause.and_then(|problem| Some((problem, problem.place.as_ref().filter(is_elsewhere)?)))
+        {
+            let _ = write!(
+                text,
+                "\n<<< caused by >>>\n\n{}\n{}",
+                lines(problem.words()),
+                excerpt(place, true)
+            );
         }
         let new = lock(&self.state).told.insert(text.clone());
         if new {
@@ -402,7 +464,11 @@ impl Observer for AnsibleOutput {
     fn observe(&self, event: &Event) {
         let event = &legible::event(event);
         match &self.events {
-            Some(events) => events.around(event, |task| self.heading_of(task, event), || self.print_event(event)),
+            Some(events) => events.around(
+                event,
+                |task| self.heading_of(task, event),
+                || self.print_event(event),
+            ),
             None => self.print_event(event),
         }
         // Job events report included files regardless of the output format.
@@ -427,10 +493,13 @@ impl Observer for AnsibleOutput {
 }
 
 impl AnsibleOutput {
-    /// Prints the task's heading if this event calls for one: its result is shown, or headings are not deferred.
+    /// Prints the task's heading if this event calls for one: its result is shown, or headings are
+    /// not deferred.
     fn heading_of(&self, task: &TaskName, event: &Event) {
         let is_due = match event {
-            Event::ItemDone { result, .. } | Event::TaskDone { result, .. } => self.should_show(result),
+            Event::ItemDone { result, .. } | Event::TaskDone { result, .. } => {
+                self.should_show(result)
+            }
             _ => !self.defers_headings(),
         };
         if is_due {
@@ -460,7 +529,10 @@ impl AnsibleOutput {
             // Ansible has no pruning.
             Event::PruneStarted { .. } => {}
             Event::PlayEmpty { play, .. } => {
-                self.console.say(&format!("\n{}\nskipping: no hosts matched", banner(&format!("PLAY [{play}]"))));
+                self.console.say(&format!(
+                    "\n{}\nskipping: no hosts matched",
+                    banner(&format!("PLAY [{play}]"))
+                ));
             }
             Event::TaskStarted { task, host } => {
                 if short_name(&task.module) != "meta" && !self.defers_headings() {
@@ -481,18 +553,32 @@ impl AnsibleOutput {
                 let own = task.name.split_once(" : ").map_or(task.name.as_str(), |(_, own)| own);
                 // As in Ansible, the upcoming attempt is already counted.
                 let left = left - 1;
-                self.console.say(&self.paint.cyan(&format!("FAILED - RETRYING: [{host}]: {own} ({left} retries left).")));
+                self.console.say(
+                    &self.paint.cyan(&format!(
+                        "FAILED - RETRYING: [{host}]: {own} ({left} retries left)."
+                    )),
+                );
             }
             Event::TaskDone { task, host, result } => self.print_task_result(task, host, result),
             Event::Warning { text, problem } => {
                 let place = problem
                     .as_ref()
                     .and_then(|p| p.place.as_ref())
-                    .map_or_else(String::new, |place| format!(".\nOrigin: {}\n", line(&place.to_string())));
-                let text = problem.as_ref().and_then(|p| p.said.as_ref()).map_or_else(|| text.clone(), |said| lines(said).into_owned());
-                let text = if place.is_empty() { text } else { format!("{}{place}", text.trim_end_matches('.')) };
+                    .map_or_else(String::new, |place| {
+                        format!(".\nOrigin: {}\n", line(&place.to_string()))
+                    });
+                let text = problem
+                    .as_ref()
+                    .and_then(|p| p.said.as_ref())
+                    .map_or_else(|| text.clone(), |said| lines(said).into_owned());
+                let text = if place.is_empty() {
+                    text
+                } else {
+                    format!("{}{place}", text.trim_end_matches('.'))
+                };
                 if lock(&self.state).told.insert(text.clone()) {
-                    self.console.complain("WARNING", &self.paint.yellow(&format!("[WARNING]: {text}")));
+                    self.console
+                        .complain("WARNING", &self.paint.yellow(&format!("[WARNING]: {text}")));
                 }
             }
             Event::Message { text, .. } => self.console.say(text),

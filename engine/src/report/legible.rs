@@ -38,7 +38,10 @@ mod tests {
     fn only_own_colours_pass() {
         let paint = crate::report::paint::Paint { colour: true };
         let text = format!("{}\u{1b}[8mhidden\u{1b}]0;title\u{7}", paint.red("x"));
-        assert_eq!(screened(&text, true), format!("{}\\u{{1b}}[8mhidden\\u{{1b}}]0;title\\u{{7}}", paint.red("x")));
+        assert_eq!(
+            screened(&text, true),
+            format!("{}\\u{{1b}}[8mhidden\\u{{1b}}]0;title\\u{{7}}", paint.red("x"))
+        );
         assert!(!screened(&text, false).contains('\u{1b}'));
     }
 }

@@ -69,7 +69,11 @@ fn post(url: &str, body: &Json, agent: &str, validate_certs: bool) -> Result<(),
     };
     match http::ask(&request) {
         Ok(answer) if answer.status.is_some_and(|status| (200..300).contains(&status)) => Ok(()),
-        Ok(answer) => Err(format!("the server answered {} {}", answer.status.unwrap_or_default(), answer.reason)),
+        Ok(answer) => Err(format!(
+            "the server answered {} {}",
+            answer.status.unwrap_or_default(),
+            answer.reason
+        )),
         Err(trouble) => Err(trouble.to_string().replace(url, "the server")),
     }
 }

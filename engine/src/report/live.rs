@@ -94,7 +94,8 @@ impl Live {
         lines.iter().for_each(|line| self.say(line));
     }
 
-    /// Starts tracking a new play's hosts, and prints the lines still pending from the previous play.
+    /// Starts tracking a new play's hosts, and prints the lines still pending from the previous
+    /// play.
     fn begin_play(&self, hosts: &[String]) {
         let mut state = lock(&self.state);
         let left = state.tally.begin(hosts);
@@ -109,7 +110,8 @@ impl Live {
         progress.begin(host, &task.name, tally);
     }
 
-    /// Records a task's result on a host, and prints its warnings and any result lines that are complete.
+    /// Records a task's result on a host, and prints its warnings and any result lines that are
+    /// complete.
     fn done(&self, task: &Arc<TaskName>, host: &str, result: &Arc<TaskResult>) {
         for warning in &result.warnings {
             self.warn(&format!("{host}: {warning}"));
@@ -135,14 +137,19 @@ impl Live {
         if self.verbosity == 0 && !speaks || result.status == Status::Skipped {
             return;
         }
-        let mut line = format!("       item  {host}  {}  {}", task.name, result.item.as_deref().unwrap_or_default());
+        let mut line = format!(
+            "       item  {host}  {}  {}",
+            task.name,
+            result.item.as_deref().unwrap_or_default()
+        );
         if speaks {
             let _ = write!(line, "\n{}", debug_message(&result.value));
         }
         self.say(&line);
     }
 
-    /// Builds the result line of a task on a host, or `None` if the verbosity or quiet mode hides it.
+    /// Builds the result line of a task on a host, or `None` if the verbosity or quiet mode hides
+    /// it.
     fn told(&self, task: &TaskName, result: &TaskResult) -> Option<Told> {
         let p = self.paint;
         let failed = matches!(result.status, Status::Failed | Status::Unreachable);
@@ -164,7 +171,11 @@ impl Live {
         if !always && self.verbosity == 0 {
             return None;
         }
-        let delegate = result.delegate.as_ref().map(|delegate| format!(" (on {delegate})")).unwrap_or_default();
+        let delegate = result
+            .delegate
+            .as_ref()
+            .map(|delegate| format!(" (on {delegate})"))
+            .unwrap_or_default();
         let mut line = String::new();
         if debug {
             let _ = write!(line, "\n{}", debug_message(&result.value));
@@ -174,10 +185,16 @@ impl Live {
             let whole = result.reason();
             // A fatal failure is printed in full at the end of the run.
             let reason = match whole.split_once('\n') {
-                Some((first, _)) if self.verbosity == 0 && result.is_failure() => &format!("{first} …"),
+                Some((first, _)) if self.verbosity == 0 && result.is_failure() => {
+                    &format!("{first} …")
+                }
                 _ => whole,
             };
-            let _ = write!(line, "\n{}", indented(&if result.problem.is_some() { lines(reason) } else { reason.into() }));
+            let _ = write!(
+                line,
+                "\n{}",
+                indented(&if result.problem.is_some() { lines(reason) } else { reason.into() })
+            );
         }
         // A task that failed partway may have left changes behind.
         let half = failed && result.changes.iter().any(Change::lasts);
@@ -186,7 +203,13 @@ impl Live {
         }
         // Pad before colouring, since colour codes would count towards the width.
         let mark = colour(p, &format!("{mark:>11}"));
-        Some(Told { troubled: failed, mark, task: format!("{}{delegate}", task.name), text: line, elapsed: result.elapsed })
+        Some(Told {
+            troubled: failed,
+            mark,
+            task: format!("{}{delegate}", task.name),
+            text: line,
+            elapsed: result.elapsed,
+        })
     }
 
     /// Appends the result's changes to `line`, and from `-vv` on its return value as JSON.
@@ -236,7 +259,8 @@ impl Live {
         lock(&self.state).told_before.extend(told.iter().cloned());
     }
 
-    /// Prints the result lines that still wait for other hosts, and clears the shared progress line.
+    /// Prints the result lines that still wait for other hosts, and clears the shared progress
+    /// line.
     pub(crate) fn tell_rest(&self) {
         let mut state = lock(&self.state);
         let left = state.tally.end();
@@ -245,8 +269,8 @@ impl Live {
         self.say_all(left);
     }
 
-    /// Prints pending result lines, then returns the report of all failures with their causes and last output. Hosts that failed alike are
-    /// grouped.
+    /// Prints pending result lines, then returns the report of all failures with their causes and
+    /// last output. Hosts that failed alike are grouped.
     pub fn failures(&self) -> String {
         self.tell_rest();
         let failures = lock(&self.state).failures.clone();
@@ -255,7 +279,11 @@ impl Live {
 
     /// Returns the final report: the failures, then the totals.
     pub fn finish(&self, counts: &[(String, Counts)]) -> String {
-        format!("{}\n{}\n", self.failures(), ending::totals(counts, self.started.elapsed(), self.paint))
+        format!(
+            "{}\n{}\n",
+            self.failures(),
+            ending::totals(counts, self.started.elapsed(), self.paint)
+        )
     }
 }
 
@@ -269,7 +297,15 @@ fn debug_message(value: &Value) -> String {
     let map = value.as_map().cloned().unwrap_or_default();
     let named = |key: &str| map.get(key).map(Value::to_string).unwrap_or_default();
     let variables = [named("ansible_loop_var"), named("ansible_index_var")];
-    let mut skip = vec!["changed", "break_when_result", "changed_when_result", "failed", "failed_when_result", "item", "attempts"];
+    let mut skip = vec![
+        "changed",
+        "break_when_result",
+        "changed_when_result",
+        "failed",
+        "failed_when_result",
+        "item",
+        "attempts",
+    ];
     skip.extend(["ansible_loop_var", "ansible_index_var", "ansible_loop"]);
     skip.extend(variables.iter().map(String::as_str));
     let shown: Vec<String> = map
@@ -278,9 +314,14 @@ fn debug_message(value: &Value) -> String {
         .map(|(k, v)| {
             let text = match v {
                 Value::Str(s) => lines(s).into_owned(),
-                v => json(&serde_json::to_string_pretty(&v.to_json()).unwrap_or_default()).into_owned(),
+                v => json(&serde_json::to_string_pretty(&v.to_json()).unwrap_or_default())
+                    .into_owned(),
             };
-            if k.as_str() == Some("msg") { text } else { format!("{}: {text}", legible::line(&k.to_string())) }
+            if k.as_str() == Some("msg") {
+                text
+            } else {
+                format!("{}: {text}", legible::line(&k.to_string()))
+            }
         })
         .collect();
     indented(&shown.join("\n"))
@@ -301,9 +342,20 @@ impl Observer for Live {
             Event::PlayStarted { play, hosts, wave, .. } => {
                 self.begin_play(hosts);
                 lock(&self.state).prunes = false;
-                let hosts = if hosts.len() > 8 { format!("{} hosts", hosts.len()) } else { hosts.join(", ") };
-                let wave = wave.as_ref().map(|wave| format!(", wave {} of {}", wave.number, wave.of)).unwrap_or_default();
-                self.say(&format!("{} {}", self.paint.bold(play), self.paint.dim(&format!("on {hosts}{wave}"))));
+                let hosts = if hosts.len() > 8 {
+                    format!("{} hosts", hosts.len())
+                } else {
+                    hosts.join(", ")
+                };
+                let wave = wave
+                    .as_ref()
+                    .map(|wave| format!(", wave {} of {}", wave.number, wave.of))
+                    .unwrap_or_default();
+                self.say(&format!(
+                    "{} {}",
+                    self.paint.bold(play),
+                    self.paint.dim(&format!("on {hosts}{wave}"))
+                ));
             }
             Event::PruneStarted { hosts } if !self.quiet => {
                 self.begin_play(hosts);
@@ -314,7 +366,11 @@ impl Observer for Live {
             Event::TaskDone { task, host, result } => self.done(task, host, result),
             Event::ItemDone { task, host, result } => self.item(task, host, result),
             Event::Retry { task, host, left } if !self.quiet => {
-                self.say(&format!("      again  {host}  {}  {left} {} left", task.name, if *left == 1 { "try" } else { "tries" }));
+                self.say(&format!(
+                    "      again  {host}  {}  {left} {} left",
+                    task.name,
+                    if *left == 1 { "try" } else { "tries" }
+                ));
             }
             Event::Warning { text, .. } if lock(&self.state).told_before.contains(text) => {}
             Event::Warning { problem: Some(problem), .. } => {

@@ -23,7 +23,12 @@ pub struct Minimal {
 impl Minimal {
     /// Creates the output of ad hoc commands. `one_line` is `-o`, and `diff` is `--diff`.
     pub fn new(one_line: bool, diff: bool) -> Minimal {
-        Minimal { paint: Paint::stdout(), one_line, diff, diff_context: crate::plan::unified_diff::CONTEXT }
+        Minimal {
+            paint: Paint::stdout(),
+            one_line,
+            diff,
+            diff_context: crate::plan::unified_diff::CONTEXT,
+        }
     }
 
     /// Sets the number of unchanged lines around each change in a diff.
@@ -38,7 +43,11 @@ impl Minimal {
             diff::of_result(result, p, self.diff_context).iter().for_each(|d| say(d));
         }
         let mut map = result.value.as_map().cloned().unwrap_or_default();
-        if let Some(message) = result.message.as_ref().filter(|_| !map.contains_key("msg") && result.status != Status::Skipped) {
+        if let Some(message) = result
+            .message
+            .as_ref()
+            .filter(|_| !map.contains_key("msg") && result.status != Status::Skipped)
+        {
             map.insert("msg".into(), message.as_str().into());
         }
         let word = match result.status {
@@ -46,7 +55,9 @@ impl Minimal {
             Status::Unreachable => "UNREACHABLE",
             Status::Skipped => return say(&p.cyan(&format!("{host} | SKIPPED"))),
             _ if matches!(map.get("rc"), Some(Value::Unknown(_))) => {
-                return say(&p.yellow(&format!("{host} | would run, and what comes of it is not known before")));
+                return say(&p.yellow(&format!(
+                    "{host} | would run, and what comes of it is not known before"
+                )));
             }
             Status::Ok if result.changed == Changed::No => "SUCCESS",
             Status::Ok | Status::Unknown => "CHANGED",
@@ -54,10 +65,13 @@ impl Minimal {
         // Included tasks print their own results.
         map.shift_remove("include");
         map.shift_remove("diff");
-        let is_command = COMMAND_MODULES.contains(&short_name(&task.module)) && !map.contains_key("ansible_job_id");
+        let is_command = COMMAND_MODULES.contains(&short_name(&task.module))
+            && !map.contains_key("ansible_job_id");
         let text = match map.get("rc") {
             Some(rc) if is_command => self.command(host, word, rc, &map),
-            None if is_command && map.contains_key("results") => self.command(host, word, &Value::Int(-1), &map),
+            None if is_command && map.contains_key("results") => {
+                self.command(host, word, &Value::Int(-1), &map)
+            }
             _ => self.whole(host, word, short_name(&task.module), map),
         };
         say(&match word {
@@ -69,10 +83,16 @@ impl Minimal {
 
     /// Formats a command's result as `host | STATUS | rc=N` followed by its output.
     fn command(&self, host: &str, word: &str, rc: &Value, map: &Map) -> String {
-        let text = |name: &str| map.get(name).map(|value| lines(&value.to_string()).into_owned()).unwrap_or_default();
+        let text = |name: &str| {
+            map.get(name).map(|value| lines(&value.to_string()).into_owned()).unwrap_or_default()
+        };
         if self.one_line {
             let line = |name: &str| text(name).replace('\n', "\\n");
-            let errors = if text("stderr").is_empty() { String::new() } else { format!(" (stderr) {}", line("stderr")) };
+            let errors = if text("stderr").is_empty() {
+                String::new()
+            } else {
+                format!(" (stderr) {}", line("stderr"))
+            };
             return format!("{host} | {word} | rc={rc} | (stdout) {}{errors}", line("stdout"));
         }
         format!("{host} | {word} | rc={rc} >>\n{}{}{}", text("stdout"), text("stderr"), text("msg"))
@@ -107,7 +127,10 @@ fn oneline(json: &serde_json::Value) -> String {
     use serde_json::Value as J;
     match json {
         J::Object(map) => {
-            let entries: Vec<String> = map.iter().map(|(k, v)| format!("{}: {}", J::from(k.as_str()), oneline(v))).collect();
+            let entries: Vec<String> = map
+                .iter()
+                .map(|(k, v)| format!("{}: {}", J::from(k.as_str()), oneline(v)))
+                .collect();
             format!("{{{}}}", entries.join(","))
         }
         J::Array(items) => format!("[{}]", items.iter().map(oneline).collect::<Vec<_>>().join(",")),
@@ -118,8 +141,12 @@ fn oneline(json: &serde_json::Value) -> String {
 impl Observer for Minimal {
     fn observe(&self, event: &Event) {
         match &legible::event(event) {
-            Event::TaskDone { task, host, result } if short_name(&task.module) != "meta" => self.print_result(task, host, result),
-            Event::Warning { text, .. } => tell(&format!("{}\n", self.paint.yellow(&format!("[WARNING]: {text}")))),
+            Event::TaskDone { task, host, result } if short_name(&task.module) != "meta" => {
+                self.print_result(task, host, result)
+            }
+            Event::Warning { text, .. } => {
+                tell(&format!("{}\n", self.paint.yellow(&format!("[WARNING]: {text}"))))
+            }
             Event::Message { text, .. } => say(text),
             _ => {}
         }
@@ -140,14 +167,28 @@ mod tests {
 
     #[test]
     fn results_read_as_users_know_them() {
-        let ping = || map(&[("ping", "pong".into()), ("changed", false.into()), ("failed", false.into())]);
+        let ping =
+            || map(&[("ping", "pong".into()), ("changed", false.into()), ("failed", false.into())]);
         assert_eq!(
             minimal(false).whole("h", "SUCCESS", "ping", ping()),
             "h | SUCCESS => {\n    \"changed\": false,\n    \"ping\": \"pong\"\n}"
         );
-        assert_eq!(minimal(true).whole("h", "FAILED", "ping", ping()), r#"h | FAILED! => {"changed": false,"ping": "pong"}"#);
-        let shell = map(&[("stdout", "a\nb".into()), ("stderr", "c".into()), ("msg", "non-zero return code".into())]);
-        assert_eq!(minimal(false).command("h", "FAILED", &3.into(), &shell), "h | FAILED | rc=3 >>\na\nbcnon-zero return code");
-        assert_eq!(minimal(true).command("h", "FAILED", &3.into(), &shell), "h | FAILED | rc=3 | (stdout) a\\nb (stderr) c");
+        assert_eq!(
+            minimal(true).whole("h", "FAILED", "ping", ping()),
+            r#"h | FAILED! => {"changed": false,"ping": "pong"}"#
+        );
+        let shell = map(&[
+            ("stdout", "a\nb".into()),
+            ("stderr", "c".into()),
+            ("msg", "non-zero return code".into()),
+        ]);
+        assert_eq!(
+            minimal(false).command("h", "FAILED", &3.into(), &shell),
+            "h | FAILED | rc=3 >>\na\nbcnon-zero return code"
+        );
+        assert_eq!(
+            minimal(true).command("h", "FAILED", &3.into(), &shell),
+            "h | FAILED | rc=3 | (stdout) a\\nb (stderr) c"
+        );
     }
 }

@@ -14,11 +14,15 @@ pub struct Paint {
 impl Paint {
     /// Returns a painter that uses colours if stdout and the environment allow them.
     pub fn stdout() -> Paint {
-        Paint { colour: use_colour(std::io::stdout().is_terminal(), |name| std::env::var(name).ok()) }
+        Paint {
+            colour: use_colour(std::io::stdout().is_terminal(), |name| std::env::var(name).ok()),
+        }
     }
     /// Returns a painter that uses colours if stderr and the environment allow them.
     pub fn stderr() -> Paint {
-        Paint { colour: use_colour(std::io::stderr().is_terminal(), |name| std::env::var(name).ok()) }
+        Paint {
+            colour: use_colour(std::io::stderr().is_terminal(), |name| std::env::var(name).ok()),
+        }
     }
     fn with(self, style: Style, text: &str) -> String {
         if self.colour { format!("{style}{text}{style:#}") } else { text.to_string() }
@@ -49,11 +53,14 @@ impl Paint {
     }
 }
 
-/// Returns the length in bytes of the ANSI code that `text` begins with, if it is one that this program emits, else 0.
+/// Returns the length in bytes of the ANSI code that `text` begins with, if it is one that this
+/// program emits, else 0.
 pub(super) fn own(text: &str) -> usize {
     // Underline is for the headings of clap's help.
     let colours = "[0m [1m [2m [4m [31m [32m [33m [34m [36m".split(' ');
-    let sequence = text.strip_prefix('\u{1b}').and_then(|rest| colours.into_iter().find(|colour| rest.starts_with(colour)));
+    let sequence = text
+        .strip_prefix('\u{1b}')
+        .and_then(|rest| colours.into_iter().find(|colour| rest.starts_with(colour)));
     sequence.map_or(0, |sequence| sequence.len() + 1)
 }
 
@@ -63,15 +70,18 @@ pub fn columns() -> Option<usize> {
     (size.ws_col > 0).then_some(size.ws_col.into())
 }
 
-/// Returns true if colours are to be used: never with `NO_COLOR`, else with `FORCE_COLOR` or `CLICOLOR_FORCE`, or on a terminal that is not
-/// `dumb`.
+/// Returns true if colours are to be used: never with `NO_COLOR`, else with `FORCE_COLOR` or
+/// `CLICOLOR_FORCE`, or on a terminal that is not `dumb`.
 fn use_colour(terminal: bool, variable: impl Fn(&str) -> Option<String>) -> bool {
     let is_set = |name| variable(name).is_some_and(|value| !value.is_empty());
-    let is_on = |name| variable(name).is_some_and(|value| !["", "0", "false"].contains(&value.as_str()));
+    let is_on =
+        |name| variable(name).is_some_and(|value| !["", "0", "false"].contains(&value.as_str()));
     if is_set("NO_COLOR") {
         return false;
     }
-    is_on("FORCE_COLOR") || is_on("CLICOLOR_FORCE") || terminal && variable("TERM").is_none_or(|terminal| terminal != "dumb")
+    is_on("FORCE_COLOR")
+        || is_on("CLICOLOR_FORCE")
+        || terminal && variable("TERM").is_none_or(|terminal| terminal != "dumb")
 }
 
 #[cfg(test)]
@@ -91,7 +101,12 @@ mod tests {
             (false, &[("CLICOLOR_FORCE", "1")], true),
             (false, &[("FORCE_COLOR", "1"), ("NO_COLOR", "1")], false),
         ] {
-            let variable = |name: &str| variables.iter().find(|(known, _)| *known == name).map(|(_, value)| (*value).to_owned());
+            let variable = |name: &str| {
+                variables
+                    .iter()
+                    .find(|(known, _)| *known == name)
+                    .map(|(_, value)| (*value).to_owned())
+            };
             assert_eq!(use_colour(terminal, variable), expected, "{terminal} {variables:?}");
         }
     }

@@ -116,10 +116,24 @@ impl Profiler {
         let ended = self.started.elapsed();
         let mut state = lock(&self.state);
         let key = (task.id, host.to_owned());
-        let (began, items) = (state.running.remove(&key), state.items.remove(&key).unwrap_or_default());
-        let began = began.map_or_else(|| ended.saturating_sub(result.elapsed), |at| at.saturating_duration_since(self.started));
-        let (what, place, module) = (task.name.clone(), Some(task.place.clone()), task.module.clone());
-        let span = Span { host: host.to_owned(), what, place, module, items, is_skipped: result.status == Status::Skipped, began, ended };
+        let (began, items) =
+            (state.running.remove(&key), state.items.remove(&key).unwrap_or_default());
+        let began = began.map_or_else(
+            || ended.saturating_sub(result.elapsed),
+            |at| at.saturating_duration_since(self.started),
+        );
+        let (what, place, module) =
+            (task.name.clone(), Some(task.place.clone()), task.module.clone());
+        let span = Span {
+            host: host.to_owned(),
+            what,
+            place,
+            module,
+            items,
+            is_skipped: result.status == Status::Skipped,
+            began,
+            ended,
+        };
         state.spans.push(span);
     }
 }
@@ -131,8 +145,12 @@ impl Observer for Profiler {
 
     fn observe(&self, event: &Event) {
         match event {
-            Event::PlayStarted { .. } => drop(lock(&self.state).plays.get_or_insert_with(Instant::now)),
-            Event::TaskStarted { task, host } => drop(lock(&self.state).running.insert((task.id, host.clone()), Instant::now())),
+            Event::PlayStarted { .. } => {
+                drop(lock(&self.state).plays.get_or_insert_with(Instant::now))
+            }
+            Event::TaskStarted { task, host } => {
+                drop(lock(&self.state).running.insert((task.id, host.clone()), Instant::now()))
+            }
             Event::ItemDone { task, host, result } if result.status != Status::Skipped => {
                 *lock(&self.state).items.entry((task.id, host.clone())).or_default() += 1
             }
@@ -158,19 +176,30 @@ impl Profile {
         for task in &self.tasks {
             let own = connections.get(&*task.host).into_iter().flatten();
             let connecting: Duration = own.map(|connection| connection.overlap(task)).sum();
-            let (shares, first, last) = all.entry(&task.host).or_insert((TimeBreakdown::default(), task.began, task.ended));
+            let (shares, first, last) =
+                all.entry(&task.host).or_insert((TimeBreakdown::default(), task.began, task.ended));
             shares.connecting += connecting.min(task.length());
             shares.executing += task.length().saturating_sub(connecting);
             (*first, *last) = ((*first).min(task.began), (*last).max(task.ended));
         }
         for connection in self.ways() {
-            let entry = all.entry(&connection.host).or_insert((TimeBreakdown::default(), connection.began, connection.ended));
+            let entry = all.entry(&connection.host).or_insert((
+                TimeBreakdown::default(),
+                connection.began,
+                connection.ended,
+            ));
             entry.0.connecting += connection.length();
             (entry.1, entry.2) = (entry.1.min(connection.began), entry.2.max(connection.ended));
         }
         let whole = |(host, (shares, first, last)): (_, (TimeBreakdown, Duration, Duration))| {
             let busy = shares.connecting + shares.executing;
-            (host, TimeBreakdown { waiting: last.saturating_sub(first).saturating_sub(busy), ..shares })
+            (
+                host,
+                TimeBreakdown {
+                    waiting: last.saturating_sub(first).saturating_sub(busy),
+                    ..shares
+                },
+            )
         };
         all.into_iter().map(whole).collect()
     }
@@ -178,15 +207,19 @@ impl Profile {
     /// Returns the connection spans that overlap no task of their host.
     fn ways(&self) -> impl Iterator<Item = &Span> {
         let tasks = by_host(&self.tasks);
-        let within = move |c: &Span| tasks.get(&*c.host).into_iter().flatten().any(|task| !task.overlap(c).is_zero());
+        let within = move |c: &Span| {
+            tasks.get(&*c.host).into_iter().flatten().any(|task| !task.overlap(c).is_zero())
+        };
         self.connections.iter().filter(move |connection| !within(connection))
     }
 
-    /// Returns for each task its longest span, the total time of its spans and their number, sorted by the longest span, descending.
+    /// Returns for each task its longest span, the total time of its spans and their number, sorted
+    /// by the longest span, descending.
     fn slowest(&self) -> Vec<(&Span, Duration, usize)> {
         let mut all: IndexMap<(&str, Option<&str>), (&Span, Duration, usize)> = IndexMap::new();
         for span in &self.tasks {
-            let entry = all.entry((&span.what, span.place.as_deref())).or_insert((span, Duration::ZERO, 0));
+            let entry =
+                all.entry((&span.what, span.place.as_deref())).or_insert((span, Duration::ZERO, 0));
             if span.length() > entry.0.length() {
                 entry.0 = span;
             }
@@ -199,8 +232,12 @@ impl Profile {
 
     /// Renders the profile as text: times by host and task, the critical path, and advice.
     pub fn text(&self, paint: Paint) -> String {
-        let mut out =
-            format!("\n{} {} in all, {} until the first play\n", paint.bold("profile:"), seconds(self.whole), seconds(self.reading));
+        let mut out = format!(
+            "\n{} {} in all, {} until the first play\n",
+            paint.bold("profile:"),
+            seconds(self.whole),
+            seconds(self.reading)
+        );
         self.write_hosts(&mut out, paint);
         self.write_tasks(&mut out, paint);
         self.write_critical_path(&mut out, paint);
@@ -212,7 +249,10 @@ impl Profile {
         let mut shares: Vec<_> = self.shares().into_iter().collect();
         shares.sort_by_key(|(_, s)| std::cmp::Reverse(s.connecting + s.executing));
         let width = shares.iter().take(MOST).map(|(host, _)| host.len()).max().unwrap_or(0).max(16);
-        let heading = format!("  {:width$}  connecting  executing  waiting", list_heading("hosts", shares.len()));
+        let heading = format!(
+            "  {:width$}  connecting  executing  waiting",
+            list_heading("hosts", shares.len())
+        );
         let _ = writeln!(out, "{}", paint.dim(&heading));
         for (host, s) in shares.iter().take(MOST) {
             let _ = writeln!(
@@ -228,24 +268,45 @@ impl Profile {
 
     fn write_tasks(&self, out: &mut String, paint: Paint) {
         let slowest = self.slowest();
-        let _ = writeln!(out, "{}", paint.dim(&format!("  longest     mean  {}", list_heading("tasks", slowest.len()))));
+        let _ = writeln!(
+            out,
+            "{}",
+            paint.dim(&format!("  longest     mean  {}", list_heading("tasks", slowest.len())))
+        );
         for (span, sum, count) in slowest.iter().take(MOST) {
             let mean = *sum / u32::try_from(*count).unwrap_or(u32::MAX).max(1);
-            let _ = writeln!(out, "  {:>7}  {:>7}  {}", seconds(span.length()), seconds(mean), span.named(paint));
+            let _ = writeln!(
+                out,
+                "  {:>7}  {:>7}  {}",
+                seconds(span.length()),
+                seconds(mean),
+                span.named(paint)
+            );
         }
     }
 
     fn write_critical_path(&self, out: &mut String, paint: Paint) {
         let path = self.critical_path();
         let inside: Duration = path.iter().map(|step| step.length()).sum();
-        let heading = format!("  critical path: {} of {} in {} steps", seconds(inside), seconds(self.whole), path.len());
+        let heading = format!(
+            "  critical path: {} of {} in {} steps",
+            seconds(inside),
+            seconds(self.whole),
+            path.len()
+        );
         let _ = writeln!(out, "{}", paint.dim(&heading));
         let mut longest: Vec<usize> = (0..path.len()).collect();
         longest.sort_by_key(|&i| std::cmp::Reverse(path[i].length()));
         longest.truncate(MOST);
         longest.sort_unstable();
         for span in longest.iter().map(|&i| &path[i]) {
-            let _ = writeln!(out, "  {:>7}  {}  {}", seconds(span.length()), line(&span.host), span.named(paint));
+            let _ = writeln!(
+                out,
+                "  {:>7}  {}  {}",
+                seconds(span.length()),
+                line(&span.host),
+                span.named(paint)
+            );
         }
     }
 }
@@ -299,9 +360,13 @@ mod tests {
                 span("b", "second", 462, 482),
                 span("a", "third", 563, 900),
             ],
-            connections: [span("a", "connect", 61, 111), span("b", "connect", 61, 361), span("a", "connect", 563, 600)]
-                .map(|span| Span { place: None, ..span })
-                .to_vec(),
+            connections: [
+                span("a", "connect", 61, 111),
+                span("b", "connect", 61, 361),
+                span("a", "connect", 563, 600),
+            ]
+            .map(|span| Span { place: None, ..span })
+            .to_vec(),
         }
     }
 
@@ -329,7 +394,11 @@ mod tests {
     #[test]
     fn the_path_follows_what_ended_last() {
         let profile = two_hosts();
-        let path: Vec<_> = profile.critical_path().iter().map(|step| format!("{} {}", step.host, step.what)).collect();
+        let path: Vec<_> = profile
+            .critical_path()
+            .iter()
+            .map(|step| format!("{} {}", step.host, step.what))
+            .collect();
         assert_eq!(path, ["b connect", "b first", "a second", "a connect", "a third"]);
     }
 
@@ -337,10 +406,17 @@ mod tests {
     fn a_trace_has_a_row_for_each_host() {
         let trace: serde_json::Value = serde_json::from_str(&two_hosts().trace()).expect("JSON");
         let events = trace["traceEvents"].as_array().expect("a list");
-        let names: Vec<_> = events.iter().filter(|e| e["ph"] == "M").map(|e| e["args"]["name"].as_str().expect("a name")).collect();
+        let names: Vec<_> = events
+            .iter()
+            .filter(|e| e["ph"] == "M")
+            .map(|e| e["args"]["name"].as_str().expect("a name"))
+            .collect();
         assert_eq!(names, ["engine", "a", "b"]);
         let third = events.iter().find(|e| e["name"] == "third").expect("the task");
-        assert_eq!((&third["ts"], &third["dur"], &third["tid"]), (&563_000.into(), &337_000.into(), &1.into()));
+        assert_eq!(
+            (&third["ts"], &third["dur"], &third["tid"]),
+            (&563_000.into(), &337_000.into(), &1.into())
+        );
         assert_eq!(third["args"]["place"], "site.yaml:5");
     }
 

@@ -18,7 +18,11 @@ pub fn render(undone: &[UnfinishedHost], paint: Paint) -> String {
         let _ = writeln!(out, "\n{}", paint.bold("Not done:"));
     }
     for (text, hosts) in &groups {
-        let hosts = if hosts.len() > 8 { format!("{} and {} more", hosts[..7].join(", "), hosts.len() - 7) } else { hosts.join(", ") };
+        let hosts = if hosts.len() > 8 {
+            format!("{} and {} more", hosts[..7].join(", "), hosts.len() - 7)
+        } else {
+            hosts.join(", ")
+        };
         let _ = writeln!(out, "  {}  {}", line(&hosts), line(text));
     }
     out
@@ -53,10 +57,16 @@ mod tests {
             first: first.map(str::to_owned),
             handlers: handlers.iter().map(ToString::to_string).collect(),
         };
-        let all =
-            [undone("a", 3, Some("Start"), &["Reload"]), undone("b", 3, Some("Start"), &["Reload"]), undone("c", 1, Some("Look"), &[])];
+        let all = [
+            undone("a", 3, Some("Start"), &["Reload"]),
+            undone("b", 3, Some("Start"), &["Reload"]),
+            undone("c", 1, Some("Look"), &[]),
+        ];
         let text = render(&all, Paint { colour: false });
-        assert_eq!(text, "\nNot done:\n  a, b  from `Start` on; the handler `Reload`\n  c  `Look`\n");
+        assert_eq!(
+            text,
+            "\nNot done:\n  a, b  from `Start` on; the handler `Reload`\n  c  `Look`\n"
+        );
         assert_eq!(render(&[], Paint { colour: false }), "");
     }
 }

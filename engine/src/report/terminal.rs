@@ -13,15 +13,24 @@ use std::sync::Mutex;
 pub(crate) struct Terminal(File);
 
 impl Terminal {
-    /// Opens the user's terminal for reading and writing. Returns `None` if none of stdin, stdout and stderr is a terminal, as in scripts,
-    /// even those started by hand.
+    /// Opens the user's terminal for reading and writing. Returns `None` if none of stdin, stdout
+    /// and stderr is a terminal, as in scripts, even those started by hand.
     pub(crate) fn open() -> Option<Terminal> {
-        let streams = [std::io::stdin().is_terminal(), std::io::stdout().is_terminal(), std::io::stderr().is_terminal()];
+        let streams = [
+            std::io::stdin().is_terminal(),
+            std::io::stdout().is_terminal(),
+            std::io::stderr().is_terminal(),
+        ];
         // If the terminal is not the controlling terminal, it is only reachable through the
         // standard streams.
         let own = streams.contains(&true).then(|| "/dev/tty".to_owned());
-        let others = (0..3).filter(|number| streams[*number]).map(|number| format!("/proc/self/fd/{number}"));
-        own.into_iter().chain(others).find_map(|path| File::options().read(true).write(true).open(path).ok()).map(Terminal)
+        let others = (0..3)
+            .filter(|number| streams[*number])
+            .map(|number| format!("/proc/self/fd/{number}"));
+        own.into_iter()
+            .chain(others)
+            .find_map(|path| File::options().read(true).write(true).open(path).ok())
+            .map(Terminal)
     }
 
     /// Writes text to the terminal, with control characters escaped.
@@ -29,7 +38,8 @@ impl Terminal {
         (&self.0).write_all(screened(text, true).as_bytes())
     }
 
-    /// Prints a question and returns the line typed in answer, without its line end. Returns an empty string at the end of input.
+    /// Prints a question and returns the line typed in answer, without its line end. Returns an
+    /// empty string at the end of input.
     pub(crate) fn ask(&self, question: &str) -> Result<String> {
         self.say(question)?;
         let mut line = String::new();
@@ -62,11 +72,19 @@ impl Screen {
 
 impl TermLike for Screen {
     fn width(&self) -> u16 {
-        tcgetwinsize(std::io::stderr()).ok().map(|size| size.ws_col).filter(|width| *width > 0).unwrap_or(80)
+        tcgetwinsize(std::io::stderr())
+            .ok()
+            .map(|size| size.ws_col)
+            .filter(|width| *width > 0)
+            .unwrap_or(80)
     }
 
     fn height(&self) -> u16 {
-        tcgetwinsize(std::io::stderr()).ok().map(|size| size.ws_row).filter(|height| *height > 0).unwrap_or(24)
+        tcgetwinsize(std::io::stderr())
+            .ok()
+            .map(|size| size.ws_row)
+            .filter(|height| *height > 0)
+            .unwrap_or(24)
     }
 
     fn move_cursor_up(&self, by: usize) -> Result<()> {
@@ -112,7 +130,8 @@ pub(crate) fn prompt(text: &str) {
     }
 }
 
-/// Reads one line from stdin, and returns it without its line ending. On a terminal it shows the prompt first, and turns echo off if `hidden`.
+/// Reads one line from stdin, and returns it without its line ending. On a terminal it shows the
+/// prompt first, and turns echo off if `hidden`.
 pub(crate) fn read_line(text: &str, hidden: bool) -> std::io::Result<String> {
     use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
     let stdin = std::io::stdin();

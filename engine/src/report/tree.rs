@@ -23,7 +23,10 @@ impl Tree {
     /// The directory cannot be created.
     pub fn of(folder: &Path) -> Result<Tree> {
         let failed = |e: std::io::Error| {
-            let error = Diagnostic::new(Kind::System, format!("cannot make the folder `{}`", folder.display()));
+            let error = Diagnostic::new(
+                Kind::System,
+                format!("cannot make the folder `{}`", folder.display()),
+            );
             Box::new(error.note(e.to_string()))
         };
         std::fs::create_dir_all(folder).map_err(failed)?;
@@ -46,7 +49,11 @@ impl Tree {
 
 /// Returns a result without its `failed` and `exception` keys, as Ansible stores it.
 fn without_failure_keys(value: &Value) -> Value {
-    let entries = value.as_map().into_iter().flatten().filter(|(name, _)| !matches!(name.as_str(), Some("failed" | "exception")));
+    let entries = value
+        .as_map()
+        .into_iter()
+        .flatten()
+        .filter(|(name, _)| !matches!(name.as_str(), Some("failed" | "exception")));
     Value::from(entries.map(|(name, value)| (name.clone(), value.clone())).collect::<Map>())
 }
 
@@ -69,7 +76,11 @@ impl Listener for Tree {
     fn hear(&self, event: &JobEvent, say: &mut dyn FnMut()) {
         say();
         let host = event.data.get("host").and_then(Json::as_str).unwrap_or_default();
-        if matches!(event.name.as_str(), "runner_on_ok" | "runner_on_failed" | "runner_on_unreachable") && !host.is_empty() {
+        if matches!(
+            event.name.as_str(),
+            "runner_on_ok" | "runner_on_failed" | "runner_on_unreachable"
+        ) && !host.is_empty()
+        {
             let mut result = event.data.get("res").cloned().unwrap_or_default();
             if let Json::Object(result) = &mut result {
                 result.retain(|name, _| !matches!(name.as_str(), "failed" | "exception"));

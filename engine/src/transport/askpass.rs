@@ -78,7 +78,9 @@ pub fn answer() -> Option<ExitCode> {
 /// confirmation of a host key.
 fn asks_password(prompt: &str) -> bool {
     let prompt = prompt.to_lowercase();
-    !["(yes/no", "passphrase", "fingerprint", "pin for", "confirm user presence"].iter().any(|other| prompt.contains(other))
+    !["(yes/no", "passphrase", "fingerprint", "pin for", "confirm user presence"]
+        .iter()
+        .any(|other| prompt.contains(other))
 }
 
 #[cfg(test)]
@@ -90,6 +92,8 @@ mod tests {
         assert!(asks_password("deploy@web1's password: "));
         assert!(asks_password("(deploy@web1) Password: "));
         assert!(!asks_password("Enter passphrase for key '/home/me/.ssh/id': "));
-        assert!(!asks_password("Are you sure you want to continue connecting (yes/no/[fingerprint])? "));
+        assert!(!asks_password(
+            "Are you sure you want to continue connecting (yes/no/[fingerprint])? "
+        ));
     }
 }

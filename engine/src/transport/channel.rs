@@ -17,9 +17,11 @@ const OPEN_FILE_BUDGET: (u64, u64) = (8, 512);
 /// The original open file limit, which is restored for child processes.
 static ORIGINAL_FILE_LIMIT: OnceLock<Rlimit> = OnceLock::new();
 
-/// Raises this process's limit of open files to what connections to `hosts` hosts need, as far as the hard limit allows.
+/// Raises this process's limit of open files to what connections to `hosts` hosts need, as far as
+/// the hard limit allows.
 pub(crate) fn make_room(hosts: usize) {
-    let (usual, needed) = (getrlimit(Resource::Nofile), hosts as u64 * OPEN_FILE_BUDGET.0 + OPEN_FILE_BUDGET.1);
+    let (usual, needed) =
+        (getrlimit(Resource::Nofile), hosts as u64 * OPEN_FILE_BUDGET.0 + OPEN_FILE_BUDGET.1);
     if usual.current.is_some_and(|current| current < needed) {
         let current = Some(usual.maximum.map_or(needed, |most| most.min(needed)));
         // If this fails, the connection that exceeds the limit reports the error.
@@ -36,7 +38,8 @@ fn limit_files(process: u32, limit: Rlimit) {
     let _ = pid.map(|pid| rustix::process::prlimit(Some(pid), Resource::Nofile, limit));
 }
 
-/// Does nothing: outside Linux, a process cannot set another's limit of open files, so children inherit this one's.
+/// Does nothing: outside Linux, a process cannot set another's limit of open files, so children
+/// inherit this one's.
 #[cfg(not(target_os = "linux"))]
 fn limit_files(_process: u32, _limit: Rlimit) {}
 
@@ -61,7 +64,13 @@ impl Channel {
     /// reaches only `engine`.
     pub(crate) fn local(program: &Path, name: &Path, args: &[&str]) -> std::io::Result<Channel> {
         let mut command = tokio::process::Command::new(program);
-        command.arg0(name).args(args).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).process_group(0);
+        command
+            .arg0(name)
+            .args(args)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .process_group(0);
         let mut child = command.spawn()?;
         if let (Some(usual), Some(id)) = (ORIGINAL_FILE_LIMIT.get(), child.id()) {
             limit_files(id, *usual);
@@ -95,7 +104,8 @@ impl Tail {
         Tail::follow_filtered(stream, limit, |_| {})
     }
 
-    /// Like [`Tail::follow`], but calls `filter` after each read, which may remove text from what is kept.
+    /// Like [`Tail::follow`], but calls `filter` after each read, which may remove text from what
+    /// is kept.
     pub(crate) fn follow_filtered(
         mut stream: impl AsyncRead + Send + Unpin + 'static,
         limit: usize,
@@ -121,7 +131,8 @@ impl Tail {
 
     /// Returns the buffered output as text.
     pub(crate) fn text(&self) -> String {
-        String::from_utf8_lossy(&self.text.lock().unwrap_or_else(PoisonError::into_inner)).into_owned()
+        String::from_utf8_lossy(&self.text.lock().unwrap_or_else(PoisonError::into_inner))
+            .into_owned()
     }
 
     /// Returns the last lines, for an error message.
@@ -129,8 +140,8 @@ impl Tail {
         last_lines(&self.text())
     }
 
-    /// Waits until `needle` has appeared `times` times in the stream. Never returns if the stream ends or outgrows `TAIL` first: prompts
-    /// come early.
+    /// Waits until `needle` has appeared `times` times in the stream. Never returns if the stream
+    /// ends or outgrows `TAIL` first: prompts come early.
     pub(crate) async fn said(&self, needle: &str, times: usize) {
         let mut grown = self.grown.clone();
         loop {
@@ -159,6 +170,7 @@ impl Tail {
 
 /// Returns the last five non-empty lines of a text.
 pub(crate) fn last_lines(text: &str) -> Vec<String> {
-    let lines: Vec<&str> = text.lines().map(str::trim_end).filter(|line| !line.is_empty()).collect();
+    let lines: Vec<&str> =
+        text.lines().map(str::trim_end).filter(|line| !line.is_empty()).collect();
     lines[lines.len().saturating_sub(5)..].iter().map(|line| (*line).to_owned()).collect()
 }

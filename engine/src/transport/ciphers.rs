@@ -5,21 +5,33 @@ use std::path::PathBuf;
 use tokio::sync::OnceCell;
 
 /// OpenSSH's default ciphers, reordered.
-const CIPHER_ORDER: [&str; 6] =
-    ["aes128-gcm@openssh.com", "aes256-gcm@openssh.com", "chacha20-poly1305@openssh.com", "aes128-ctr", "aes192-ctr", "aes256-ctr"];
+const CIPHER_ORDER: [&str; 6] = [
+    "aes128-gcm@openssh.com",
+    "aes256-gcm@openssh.com",
+    "chacha20-poly1305@openssh.com",
+    "aes128-ctr",
+    "aes192-ctr",
+    "aes256-ctr",
+];
 
 /// The drop-in directory that every distribution's configuration includes.
 const SYSTEM_CONFIG_DIR: &str = "/etc/ssh/ssh_config.d";
 
-/// Returns the value for ssh's `Ciphers` option with AES first. Returns `None` if the processor or ssh lacks AES, or if the user's `args`
-/// or configuration may choose ciphers.
+/// Returns the value for ssh's `Ciphers` option with AES first. Returns `None` if the processor or
+/// ssh lacks AES, or if the user's `args` or configuration may choose ciphers.
 pub(super) async fn preferred(args: &[String]) -> Option<&'static str> {
     static PREFERRED: OnceCell<Option<String>> = OnceCell::const_new();
     // A custom configuration file may also set ciphers.
     if args.iter().any(|arg| arg.starts_with("-F")) {
         return None;
     }
-    let find = async || if has_aes_instructions() && !is_configured(&files()) { order(&known().await) } else { None };
+    let find = async || {
+        if has_aes_instructions() && !is_configured(&files()) {
+            order(&known().await)
+        } else {
+            None
+        }
+    };
     PREFERRED.get_or_init(find).await.as_deref()
 }
 
@@ -39,26 +51,38 @@ async fn known() -> String {
     asked.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default()
 }
 
-/// Returns the ciphers of `CIPHER_ORDER` that ssh lists in `known`, joined by commas, or `None` if it lacks the first one.
+/// Returns the ciphers of `CIPHER_ORDER` that ssh lists in `known`, joined by commas, or `None` if
+/// it lacks the first one.
 fn order(known: &str) -> Option<String> {
-    let usable: Vec<&str> = CIPHER_ORDER.into_iter().filter(|cipher| known.lines().any(|line| line == *cipher)).collect();
+    let usable: Vec<&str> = CIPHER_ORDER
+        .into_iter()
+        .filter(|cipher| known.lines().any(|line| line == *cipher))
+        .collect();
     (usable.first() == Some(&CIPHER_ORDER[0])).then(|| usable.join(","))
 }
 
 /// Returns the configuration files that ssh reads by default.
 fn files() -> Vec<PathBuf> {
     let own = std::env::home_dir().map(|home| home.join(".ssh/config"));
-    let beside = std::fs::read_dir(SYSTEM_CONFIG_DIR).into_iter().flatten().flatten().map(|entry| entry.path());
+    let beside = std::fs::read_dir(SYSTEM_CONFIG_DIR)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .map(|entry| entry.path());
     own.into_iter().chain([PathBuf::from("/etc/ssh/ssh_config")]).chain(beside).collect()
 }
 
-/// Returns true if one of these ssh configuration files sets `Ciphers`, or includes further files that may.
+/// Returns true if one of these ssh configuration files sets `Ciphers`, or includes further files
+/// that may.
 fn is_configured(files: &[PathBuf]) -> bool {
     let says = |line: &str| {
         let line = line.trim_start().to_ascii_lowercase();
-        line.starts_with("ciphers") || line.starts_with("include") && !line.contains(SYSTEM_CONFIG_DIR)
+        line.starts_with("ciphers")
+            || line.starts_with("include") && !line.contains(SYSTEM_CONFIG_DIR)
     };
-    files.iter().any(|file| std::fs::read(file).is_ok_and(|text| String::from_utf8_lossy(&text).lines().any(says)))
+    files.iter().any(|file| {
+        std::fs::read(file).is_ok_and(|text| String::from_utf8_lossy(&text).lines().any(says))
+    })
 }
 
 #[cfg(test)]
@@ -68,7 +92,10 @@ mod tests {
     #[test]
     fn aes_comes_first_where_ssh_has_it() {
         let all = "3des-cbc\naes128-ctr\naes256-ctr\naes128-gcm@openssh.com\nchacha20-poly1305@openssh.com\n";
-        assert_eq!(order(all).as_deref(), Some("aes128-gcm@openssh.com,chacha20-poly1305@openssh.com,aes128-ctr,aes256-ctr"));
+        assert_eq!(
+            order(all).as_deref(),
+            Some("aes128-gcm@openssh.com,chacha20-poly1305@openssh.com,aes128-ctr,aes256-ctr")
+        );
         assert_eq!(order("aes128-ctr\nchacha20-poly1305@openssh.com\n"), None);
         assert_eq!(order(""), None);
     }
@@ -81,7 +108,9 @@ mod tests {
             std::fs::write(&file, text).unwrap();
             is_configured(&[folder.path().join("none"), file.clone()])
         };
-        assert!(!says("Include /etc/ssh/ssh_config.d/*.conf\nHost *\n#   Ciphers aes128-ctr\n    SendEnv LANG\n"));
+        assert!(!says(
+            "Include /etc/ssh/ssh_config.d/*.conf\nHost *\n#   Ciphers aes128-ctr\n    SendEnv LANG\n"
+        ));
         assert!(says("Host old\n  ciphers +3des-cbc\n"));
         assert!(says("Include hosts.d/*\n"));
     }

@@ -49,16 +49,24 @@ const KUBECTL_OPTION_ALIASES: [(&str, &[&str], &[&str]); 14] = [
     ("password", &[], &["PASSWORD"]),
 ];
 
-/// Returns the inventory variables and the environment variables that set the option `ending` of a connection `kind`.
+/// Returns the inventory variables and the environment variables that set the option `ending` of a
+/// connection `kind`.
 pub fn names(kind: &str, ending: &str) -> (Vec<String>, Vec<String>) {
-    let more = KUBECTL_OPTION_ALIASES.iter().find(|(known, ..)| kind == "kubectl" && *known == ending);
-    let (others, variables) = more.map_or((&[][..], &[][..]), |(_, others, variables)| (*others, *variables));
-    let inventory = std::iter::once(&ending).chain(others).map(|ending| format!("ansible_{kind}_{ending}")).collect();
+    let more =
+        KUBECTL_OPTION_ALIASES.iter().find(|(known, ..)| kind == "kubectl" && *known == ending);
+    let (others, variables) =
+        more.map_or((&[][..], &[][..]), |(_, others, variables)| (*others, *variables));
+    let inventory = std::iter::once(&ending)
+        .chain(others)
+        .map(|ending| format!("ansible_{kind}_{ending}"))
+        .collect();
     (inventory, variables.iter().map(|name| format!("K8S_AUTH_{name}")).collect())
 }
 
 /// Returns the first option that would expose credentials on the command line.
-fn find_credential_option(option: &mut dyn FnMut(&str) -> Result<Option<String>>) -> Result<Option<&'static str>> {
+fn find_credential_option(
+    option: &mut dyn FnMut(&str) -> Result<Option<String>>,
+) -> Result<Option<&'static str>> {
     for ending in ["token", "username", "password"] {
         if option(ending)?.is_some() {
             return Ok(Some(ending));
@@ -109,12 +117,19 @@ impl ContainerConnection {
         let ContainerVariables { name, user, option } = told;
         refuse_option_like(name)?;
         user.as_deref().map_or(Ok(()), refuse_option_like)?;
-        let mut words = vec![option("executable")?.or(option("exe")?).unwrap_or_else(|| if kind == "lxd" { "lxc" } else { kind }.into())];
-        let named =
-            |words: &mut Vec<String>, option: &mut dyn FnMut(&str) -> Result<Option<String>>, flag: &str, ending: &str| -> Result<()> {
-                words.extend(option(ending)?.into_iter().flat_map(|value| [flag.to_owned(), value]));
-                Ok(())
-            };
+        let mut words = vec![
+            option("executable")?
+                .or(option("exe")?)
+                .unwrap_or_else(|| if kind == "lxd" { "lxc" } else { kind }.into()),
+        ];
+        let named = |words: &mut Vec<String>,
+                     option: &mut dyn FnMut(&str) -> Result<Option<String>>,
+                     flag: &str,
+                     ending: &str|
+         -> Result<()> {
+            words.extend(option(ending)?.into_iter().flat_map(|value| [flag.to_owned(), value]));
+            Ok(())
+        };
         match kind {
             "docker" | "podman" => {
                 if kind == "docker" {
@@ -127,14 +142,21 @@ impl ContainerConnection {
             }
             "kubectl" => {
                 if let Some(ending) = find_credential_option(option)? {
-                    let error =
-                        Diagnostic::input(format!("the connection `kubectl` takes no `{ending}`: all users of this machine could read it"));
-                    return Err(Box::new(error.hint("write it into a kubeconfig, and name that in `ansible_kubectl_kubeconfig`")));
+                    let error = Diagnostic::input(format!(
+                        "the connection `kubectl` takes no `{ending}`: all users of this machine could read it"
+                    ));
+                    return Err(Box::new(error.hint(
+                        "write it into a kubeconfig, and name that in `ansible_kubectl_kubeconfig`",
+                    )));
                 }
                 match option("kubeconfig")? {
                     // `--kubeconfig` takes one file, while `KUBECONFIG` takes several.
-                    Some(paths) if paths.contains(':') => drop(words.splice(0..0, ["env".to_owned(), format!("KUBECONFIG={paths}")])),
-                    path => words.extend(path.into_iter().flat_map(|path| ["--kubeconfig".to_owned(), path])),
+                    Some(paths) if paths.contains(':') => {
+                        drop(words.splice(0..0, ["env".to_owned(), format!("KUBECONFIG={paths}")]))
+                    }
+                    path => words.extend(
+                        path.into_iter().flat_map(|path| ["--kubeconfig".to_owned(), path]),
+                    ),
                 }
                 for (flag, ending) in [
                     ("--context", "context"),
@@ -146,8 +168,14 @@ impl ContainerConnection {
                 ] {
                     named(&mut words, option, flag, ending)?;
                 }
-                let trusts = |word: &String| ["0", "n", "no", "f", "false", "off"].contains(&word.to_lowercase().as_str());
-                words.extend(option("verify_ssl")?.filter(trusts).map(|_| "--insecure-skip-tls-verify=true".to_owned()));
+                let trusts = |word: &String| {
+                    ["0", "n", "no", "f", "false", "off"].contains(&word.to_lowercase().as_str())
+                };
+                words.extend(
+                    option("verify_ssl")?
+                        .filter(trusts)
+                        .map(|_| "--insecure-skip-tls-verify=true".to_owned()),
+                );
                 words.extend(super::split_args(&option("extra_args")?.unwrap_or_default())?);
                 words.extend(["exec", "-i"].map(String::from));
                 named(&mut words, option, "-c", "container")?;
@@ -155,13 +183,16 @@ impl ContainerConnection {
             }
             "lxd" | "incus" => {
                 named(&mut words, option, "--project", "project")?;
-                let remote = option("remote")?.map(|remote| format!("{remote}:")).unwrap_or_default();
+                let remote =
+                    option("remote")?.map(|remote| format!("{remote}:")).unwrap_or_default();
                 words.extend(["exec".into(), format!("{remote}{name}"), "--".into()]);
             }
             "lxc" => words = vec!["lxc-attach".into(), "-n".into(), name.into(), "--".into()],
             _ if name.starts_with('/') => words.push(name.into()),
             _ => {
-                let error = Diagnostic::input(format!("the connection `{kind}` needs the full path of a folder, not `{name}`"));
+                let error = Diagnostic::input(format!(
+                    "the connection `{kind}` needs the full path of a folder, not `{name}`"
+                ));
                 return Err(Box::new(error.hint("set `ansible_host` to it")));
             }
         }
@@ -179,43 +210,90 @@ mod tests {
     use super::*;
 
     fn line(kind: &str, name: &str, options: &[(&str, &str)]) -> Result<String> {
-        let mut option = |ending: &str| Ok(options.iter().find(|(known, _)| *known == ending).map(|(_, value)| (*value).to_owned()));
-        ContainerConnection::new(kind, ContainerVariables { name, user: None, option: &mut option }).map(|inside| inside.words.join(" "))
+        let mut option = |ending: &str| {
+            Ok(options
+                .iter()
+                .find(|(known, _)| *known == ending)
+                .map(|(_, value)| (*value).to_owned()))
+        };
+        ContainerConnection::new(kind, ContainerVariables { name, user: None, option: &mut option })
+            .map(|inside| inside.words.join(" "))
     }
 
     #[test]
     fn only_some_ask_who_runs_a_line() {
-        for (kind, name, user) in [("docker", "web", Some("joe")), ("kubectl", "web", None), ("chroot", "/srv/root", Some("root"))] {
-            let told = ContainerVariables { name, user: Some("joe".into()), option: &mut |_| Ok(None) };
-            assert_eq!(ContainerConnection::new(kind, told).unwrap().user.as_deref(), user, "{kind}");
+        for (kind, name, user) in [
+            ("docker", "web", Some("joe")),
+            ("kubectl", "web", None),
+            ("chroot", "/srv/root", Some("root")),
+        ] {
+            let told =
+                ContainerVariables { name, user: Some("joe".into()), option: &mut |_| Ok(None) };
+            assert_eq!(
+                ContainerConnection::new(kind, told).unwrap().user.as_deref(),
+                user,
+                "{kind}"
+            );
         }
     }
 
     #[test]
     fn lines_of_each_kind() {
         for (kind, name, options, expected) in [
-            ("docker", "web", &[("extra_args", "-H tcp://far:1")][..], "docker -H tcp://far:1 exec -i web"),
-            ("docker", "web", &[("docker_host", "tcp://far:1")], "docker -H tcp://far:1 exec -i web"),
+            (
+                "docker",
+                "web",
+                &[("extra_args", "-H tcp://far:1")][..],
+                "docker -H tcp://far:1 exec -i web",
+            ),
+            (
+                "docker",
+                "web",
+                &[("docker_host", "tcp://far:1")],
+                "docker -H tcp://far:1 exec -i web",
+            ),
             ("podman", "web", &[("executable", "/opt/podman")], "/opt/podman exec -i web"),
-            ("kubectl", "web", &[("namespace", "a"), ("container", "c")], "kubectl -n a exec -i -c c web --"),
             (
                 "kubectl",
                 "web",
-                &[("kubeconfig", "/a"), ("context", "far"), ("host", "https://h"), ("verify_ssl", "no"), ("extra_args", "--as ann")],
+                &[("namespace", "a"), ("container", "c")],
+                "kubectl -n a exec -i -c c web --",
+            ),
+            (
+                "kubectl",
+                "web",
+                &[
+                    ("kubeconfig", "/a"),
+                    ("context", "far"),
+                    ("host", "https://h"),
+                    ("verify_ssl", "no"),
+                    ("extra_args", "--as ann"),
+                ],
                 "kubectl --kubeconfig /a --context far --server https://h --insecure-skip-tls-verify=true --as ann exec -i web --",
             ),
-            ("kubectl", "web", &[("kubeconfig", "/a:/b")], "env KUBECONFIG=/a:/b kubectl exec -i web --"),
+            (
+                "kubectl",
+                "web",
+                &[("kubeconfig", "/a:/b")],
+                "env KUBECONFIG=/a:/b kubectl exec -i web --",
+            ),
             ("lxd", "web", &[("remote", "far")], "lxc exec far:web --"),
             ("lxc", "web", &[], "lxc-attach -n web --"),
             ("chroot", "/srv/root", &[], "chroot /srv/root"),
         ] {
             assert_eq!(line(kind, name, options).unwrap(), expected);
         }
-        assert!(line("kubectl", "web", &[("token", "t")]).is_err(), "others would see it, and the kubeconfig's certificate would count");
+        assert!(
+            line("kubectl", "web", &[("token", "t")]).is_err(),
+            "others would see it, and the kubeconfig's certificate would count"
+        );
         let (inventory, environment) = names("kubectl", "kubeconfig");
         assert_eq!(
             (inventory.join(" "), environment.join(" ")),
-            ("ansible_kubectl_kubeconfig ansible_kubectl_config".into(), "K8S_AUTH_KUBECONFIG".into())
+            (
+                "ansible_kubectl_kubeconfig ansible_kubectl_config".into(),
+                "K8S_AUTH_KUBECONFIG".into()
+            )
         );
         assert!(line("docker", "--privileged", &[]).is_err());
         assert!(line("chroot", "root", &[]).is_err());

@@ -15,7 +15,8 @@ use std::time::Duration;
 /// The ssh options that take a value (ssh(1)).
 const OPTIONS_WITH_VALUE: &str = "BbcDEeFIiJLlmOoPpQRSWw";
 /// Matches ssh's `-W %h:%p` forwarding option.
-static FORWARD_OPTION: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(r#"\s-W\s*['"]?\[?%h\]?:%p['"]?"#).ok());
+static FORWARD_OPTION: LazyLock<Option<Regex>> =
+    LazyLock::new(|| Regex::new(r#"\s-W\s*['"]?\[?%h\]?:%p['"]?"#).ok());
 /// The control sockets of jump hosts for which sharing failed in this run. Each host connects to
 /// these separately.
 static UNSHAREABLE_SOCKETS: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
@@ -34,10 +35,11 @@ struct Jump {
 }
 
 impl Jump {
-    /// Finds the jump host in ssh's arguments (`-J`, `ProxyJump`, `ProxyCommand`). Returns `None` if there is none, or if it is no plain
-    /// `ssh -W` whose connection can be shared.
+    /// Finds the jump host in ssh's arguments (`-J`, `ProxyJump`, `ProxyCommand`). Returns `None`
+    /// if there is none, or if it is no plain `ssh -W` whose connection can be shared.
     fn find(args: &[String], client: &str) -> Option<Jump> {
-        let configuration = options(args).find(|(option, ..)| *option == 'F').map(|(_, file, _)| file);
+        let configuration =
+            options(args).find(|(option, ..)| *option == 'F').map(|(_, file, _)| file);
         let (line, place) = options(args).find_map(|(option, value, place)| match option {
             'J' => Some((proxy_command(value, client, configuration), place)),
             'o' => {
@@ -51,13 +53,16 @@ impl Jump {
             }
             _ => None,
         })?;
-        let (program, rest) = line.trim().strip_prefix("exec ").unwrap_or(line.trim()).split_once(' ')?;
+        let (program, rest) =
+            line.trim().strip_prefix("exec ").unwrap_or(line.trim()).split_once(' ')?;
         let rest = format!(" {rest}");
         let forwards = FORWARD_OPTION.as_ref()?.find(&rest).ok()??;
         let alone = [&rest[..forwards.start()], &rest[forwards.end()..]].concat();
         // Do not share if the command has other `%` tokens, which differ per host, runs further
         // commands, or already uses connection sharing.
-        let own = alone.contains(['%', '|', ';', '&', '\n']) || alone.contains("Control") || alone.contains(" -S");
+        let own = alone.contains(['%', '|', ';', '&', '\n'])
+            || alone.contains("Control")
+            || alone.contains(" -S");
         let is_ssh = program.rsplit('/').next() == Some("ssh");
         (is_ssh && !own).then(|| Jump { place, program: program.to_owned(), rest, alone })
     }
@@ -65,13 +70,18 @@ impl Jump {
     /// Returns the shell command that starts a control master to the jump host at `socket`.
     fn opening(&self, socket: &Path) -> String {
         let socket = quote(&socket.to_string_lossy());
-        format!("exec {} -M -N -f -S {socket} -o ControlPersist=60s -o BatchMode=yes{}", self.program, self.alone)
+        format!(
+            "exec {} -M -N -f -S {socket} -o ControlPersist=60s -o BatchMode=yes{}",
+            self.program, self.alone
+        )
     }
 
-    /// Returns `args` with the jump option replaced by a `ProxyCommand` that uses the control master at `socket`.
+    /// Returns `args` with the jump option replaced by a `ProxyCommand` that uses the control
+    /// master at `socket`.
     fn shared(&self, args: &[String], socket: &Path) -> Vec<String> {
         let socket = quote(&socket.to_string_lossy()).replace('%', "%%");
-        let command = format!("ProxyCommand={} -S {socket} -o ControlMaster=no{}", self.program, self.rest);
+        let command =
+            format!("ProxyCommand={} -S {socket} -o ControlMaster=no{}", self.program, self.rest);
         [&args[..self.place.start], &["-o".to_owned(), command], &args[self.place.end..]].concat()
     }
 }
@@ -84,7 +94,9 @@ fn options(args: &[String]) -> impl Iterator<Item = (char, &str, Range<usize>)> 
             let from = at;
             at += 1;
             let letters = word.strip_prefix('-').unwrap_or_default();
-            if let Some((index, option)) = letters.char_indices().find(|(_, letter)| OPTIONS_WITH_VALUE.contains(*letter)) {
+            if let Some((index, option)) =
+                letters.char_indices().find(|(_, letter)| OPTIONS_WITH_VALUE.contains(*letter))
+            {
                 let value = &letters[index + 1..];
                 // Skip an option bundled with other flags, since replacing the argument would drop
                 // them.
@@ -104,30 +116,37 @@ fn options(args: &[String]) -> impl Iterator<Item = (char, &str, Range<usize>)> 
 /// Converts a `ProxyJump` value to the equivalent `ProxyCommand` (ssh_config(5)), in which the last
 /// host forwards to the target. Returns `none` for `none` and for values with `%` or spaces.
 fn proxy_command(hosts: &str, client: &str, configuration: Option<&str>) -> String {
-    let (before, last) = hosts.rsplit_once(',').map_or((None, hosts), |(before, last)| (Some(before), last));
+    let (before, last) =
+        hosts.rsplit_once(',').map_or((None, hosts), |(before, last)| (Some(before), last));
     if last.eq_ignore_ascii_case("none") || hosts.contains(['%', ' ']) {
         return "none".to_owned();
     }
     let last = last.strip_prefix("ssh://").unwrap_or(last);
-    let (user, address) = last.rsplit_once('@').map_or((None, last), |(user, address)| (Some(user), address));
-    let (address, port) = match address.strip_prefix('[').and_then(|address| address.split_once(']')) {
-        Some((address, port)) => (address, port.strip_prefix(':')),
-        None => match address.split_once(':') {
-            Some((host, port)) if !port.contains(':') => (host, Some(port)),
-            _ => (address, None),
-        },
-    };
+    let (user, address) =
+        last.rsplit_once('@').map_or((None, last), |(user, address)| (Some(user), address));
+    let (address, port) =
+        match address.strip_prefix('[').and_then(|address| address.split_once(']')) {
+            Some((address, port)) => (address, port.strip_prefix(':')),
+            None => match address.split_once(':') {
+                Some((host, port)) if !port.contains(':') => (host, Some(port)),
+                _ => (address, None),
+            },
+        };
     let options = [("-F", configuration), ("-J", before), ("-l", user), ("-p", port)];
-    let options = options.into_iter().filter_map(|(option, value)| Some(format!("{option} {} ", quote(value?))));
+    let options = options
+        .into_iter()
+        .filter_map(|(option, value)| Some(format!("{option} {} ", quote(value?))));
     format!("{} {}-W '[%h]:%p' -- {}", quote(client), options.collect::<String>(), quote(address))
 }
 
-/// Returns the `proxyjump` or `proxycommand` line that `ssh -G` reports for a host, as a value for `-o`. Returns `None` if the user's
-/// configuration sets none.
+/// Returns the `proxyjump` or `proxycommand` line that `ssh -G` reports for a host, as a value for
+/// `-o`. Returns `None` if the user's configuration sets none.
 async fn configured_proxy(ssh: &Ssh, client: &str) -> Option<String> {
     static CONFIG_MAY_SET_PROXY: LazyLock<bool> = LazyLock::new(|| {
         let home = std::env::var_os("HOME").map(PathBuf::from).unwrap_or_default();
-        let text = std::fs::read_to_string(home.join(".ssh/config")).unwrap_or_default().to_ascii_lowercase();
+        let text = std::fs::read_to_string(home.join(".ssh/config"))
+            .unwrap_or_default()
+            .to_ascii_lowercase();
         ["proxyjump", "proxycommand", "include"].iter().any(|word| text.contains(word))
     });
     if !*CONFIG_MAY_SET_PROXY && !ssh.args.iter().any(|word| word.starts_with("-F")) {
@@ -138,19 +157,33 @@ async fn configured_proxy(ssh: &Ssh, client: &str) -> Option<String> {
         .arg("-G")
         .args(ssh.user.iter().flat_map(|user| ["-l", user]))
         .args(ssh.port.iter().flat_map(|port| ["-p".to_owned(), port.to_string()]));
-    let told = command.args(&ssh.args).args(["--", &ssh.address]).stdin(Stdio::null()).output().await.ok()?;
+    let told = command
+        .args(&ssh.args)
+        .args(["--", &ssh.address])
+        .stdin(Stdio::null())
+        .output()
+        .await
+        .ok()?;
     let told = String::from_utf8(told.stdout).ok()?;
-    let line = told.lines().find(|line| line.starts_with("proxyjump ") || line.starts_with("proxycommand "))?;
+    let line = told
+        .lines()
+        .find(|line| line.starts_with("proxyjump ") || line.starts_with("proxycommand "))?;
     Some(line.to_owned())
 }
 
 /// Returns the ssh arguments that reach a host over a shared connection to its jump host; `None` if
 /// there is no jump host or the connection cannot be shared.
-pub(super) async fn share(ssh: &Ssh, client: &str, folder: &Path, patience: Duration) -> Option<Vec<String>> {
+pub(super) async fn share(
+    ssh: &Ssh,
+    client: &str,
+    folder: &Path,
+    patience: Duration,
+) -> Option<Vec<String>> {
     let mut args = Cow::Borrowed(&ssh.args);
-    if !options(&args)
-        .any(|(option, value, _)| option == 'J' || option == 'o' && value.trim_start().to_ascii_lowercase().starts_with("proxy"))
-    {
+    if !options(&args).any(|(option, value, _)| {
+        option == 'J'
+            || option == 'o' && value.trim_start().to_ascii_lowercase().starts_with("proxy")
+    }) {
         // Arguments take precedence, so only consult the configuration if they set no proxy.
         args.to_mut().extend(["-o".to_owned(), configured_proxy(ssh, client).await?]);
     }
@@ -166,9 +199,15 @@ pub(super) async fn share(ssh: &Ssh, client: &str, folder: &Path, patience: Dura
     if !is_master_alive(&socket).await {
         let _ = std::fs::remove_file(&socket);
         let mut command = tokio::process::Command::new("sh");
-        command.args(["-c", &jump.opening(&socket)]).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).kill_on_drop(true);
+        command
+            .args(["-c", &jump.opening(&socket)])
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .stderr(Stdio::null())
+            .kill_on_drop(true);
         let opened = tokio::time::timeout(patience, command.status()).await;
-        if !matches!(opened, Ok(Ok(status)) if status.success()) || !is_master_alive(&socket).await {
+        if !matches!(opened, Ok(Ok(status)) if status.success()) || !is_master_alive(&socket).await
+        {
             alone().insert(socket);
             return None;
         }
@@ -179,7 +218,8 @@ pub(super) async fn share(ssh: &Ssh, client: &str, folder: &Path, patience: Dura
 /// Returns true if an ssh control master responds at `socket` within five seconds.
 async fn is_master_alive(socket: &Path) -> bool {
     let session = openssh::Session::resume_mux(socket.into(), None);
-    socket.exists() && matches!(tokio::time::timeout(Duration::from_secs(5), session.check()).await, Ok(Ok(())))
+    socket.exists()
+        && matches!(tokio::time::timeout(Duration::from_secs(5), session.check()).await, Ok(Ok(())))
 }
 
 #[cfg(test)]
@@ -190,21 +230,43 @@ mod tests {
     fn ways_through_a_jump_host_are_told() {
         let found = |line: &str| {
             let args = super::super::split_args(line).unwrap();
-            Jump::find(&args, "ssh").map(|jump| (jump.opening(Path::new("/s")), jump.shared(&args, Path::new("/s")).join(" ")))
+            Jump::find(&args, "ssh").map(|jump| {
+                (jump.opening(Path::new("/s")), jump.shared(&args, Path::new("/s")).join(" "))
+            })
         };
-        let opens = |words: &str| format!("exec ssh -M -N -f -S /s -o ControlPersist=60s -o BatchMode=yes {words}");
+        let opens = |words: &str| {
+            format!("exec ssh -M -N -f -S /s -o ControlPersist=60s -o BatchMode=yes {words}")
+        };
         let goes = |words: &str| format!("-o ProxyCommand=ssh -S /s -o ControlMaster=no {words}");
         for (line, opening, going) in [
             ("-J bastion", "-- bastion", "-W '[%h]:%p' -- bastion"),
-            ("-Jops@bastion:2222", "-l ops -p 2222 -- bastion", "-l ops -p 2222 -W '[%h]:%p' -- bastion"),
-            ("-o ProxyJump=a,ssh://b@[::1]:22", "-J a -l b -p 22 -- ::1", "-J a -l b -p 22 -W '[%h]:%p' -- ::1"),
+            (
+                "-Jops@bastion:2222",
+                "-l ops -p 2222 -- bastion",
+                "-l ops -p 2222 -W '[%h]:%p' -- bastion",
+            ),
+            (
+                "-o ProxyJump=a,ssh://b@[::1]:22",
+                "-J a -l b -p 22 -- ::1",
+                "-J a -l b -p 22 -W '[%h]:%p' -- ::1",
+            ),
             ("-o 'ProxyCommand ssh -i ~/k -q b -W %h:%p'", "-i ~/k -q b", "-i ~/k -q b -W %h:%p"),
-            ("-oproxycommand=\"ssh -W '[%h]:%p' b 2>/dev/null\"", "b 2>/dev/null", "-W '[%h]:%p' b 2>/dev/null"),
+            (
+                "-oproxycommand=\"ssh -W '[%h]:%p' b 2>/dev/null\"",
+                "b 2>/dev/null",
+                "-W '[%h]:%p' b 2>/dev/null",
+            ),
         ] {
             assert_eq!(found(line), Some((opens(opening), goes(going))), "{line}");
         }
         let (_, all) = found("-4C -i key -F conf -J b -o ProxyCommand=none -p 1").unwrap();
-        assert_eq!(all, format!("-4C -i key -F conf {} -o ProxyCommand=none -p 1", goes("-F conf -W '[%h]:%p' -- b")));
+        assert_eq!(
+            all,
+            format!(
+                "-4C -i key -F conf {} -o ProxyCommand=none -p 1",
+                goes("-F conf -W '[%h]:%p' -- b")
+            )
+        );
         for line in [
             "",
             "-i key -o User=J",

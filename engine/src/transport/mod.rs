@@ -46,7 +46,8 @@ impl Connection {
         self.further(1)
     }
 
-    /// Returns a copy that uses a separate ssh master, identified by `number`. Other kinds of connection are unchanged.
+    /// Returns a copy that uses a separate ssh master, identified by `number`. Other kinds of
+    /// connection are unchanged.
     pub(crate) fn further(&self, number: usize) -> Connection {
         let mut further = self.clone();
         if let Some(ssh) = further.kind.ssh_mut() {
@@ -170,7 +171,10 @@ pub fn refuse_option_like(name: &str) -> Result<()> {
     } else {
         return Ok(());
     };
-    Err(Box::new(Diagnostic::input(format!("`{}` cannot be the name of a host or user: {why}", name.escape_debug()))))
+    Err(Box::new(Diagnostic::input(format!(
+        "`{}` cannot be the name of a host or user: {why}",
+        name.escape_debug()
+    ))))
 }
 
 /// Checks that a user name is safe to pass to ssh and to programs like sudo. Unusual names such as
@@ -192,7 +196,10 @@ pub fn refuse_user(name: &str) -> Result<()> {
     } else {
         return Ok(());
     };
-    Err(Box::new(Diagnostic::input(format!("`{}` cannot be the name of a user: {why}", name.escape_debug()))))
+    Err(Box::new(Diagnostic::input(format!(
+        "`{}` cannot be the name of a user: {why}",
+        name.escape_debug()
+    ))))
 }
 
 /// An open connection that can start commands on a host.
@@ -218,11 +225,18 @@ impl Transport {
             ConnectionKind::Inside(inside) => Ok(Transport::Inside(inside.words.clone())),
             ConnectionKind::Socket(listening) => Ok(Transport::Socket(listening.path.clone())),
             ConnectionKind::Ssh(ssh) | ConnectionKind::SshClient(_, ssh) => {
-                Master::open(&connection.host, ssh, connection.kind.ssh_program(), program).await.map(Transport::Ssh)
+                Master::open(&connection.host, ssh, connection.kind.ssh_program(), program)
+                    .await
+                    .map(Transport::Ssh)
             }
             ConnectionKind::Bus(_) => {
-                let error = Diagnostic::input(format!("{} is reached over a bus, and none was named", connection.host));
-                Err(Box::new(error.hint("`--bus nats://…` or the environment variable ENGINE_BUS names it")))
+                let error = Diagnostic::input(format!(
+                    "{} is reached over a bus, and none was named",
+                    connection.host
+                ));
+                Err(Box::new(
+                    error.hint("`--bus nats://…` or the environment variable ENGINE_BUS names it"),
+                ))
             }
         }
     }
@@ -231,19 +245,30 @@ impl Transport {
     pub(crate) async fn start(&self, host: &str, script: &str) -> Result<Channel, StartError> {
         match self {
             Transport::Local => {
-                Ok(Channel::local("/bin/sh".as_ref(), "sh".as_ref(), &["-c", script]).map_err(|e| cannot_start("/bin/sh", &e))?)
+                Ok(Channel::local("/bin/sh".as_ref(), "sh".as_ref(), &["-c", script])
+                    .map_err(|e| cannot_start("/bin/sh", &e))?)
             }
             Transport::Ssh(master) => master.start(host, &format!("sh -c {}", quote(script))).await,
             Transport::Bus(route) => route.start(host, script).await,
             Transport::Inside(words) => {
-                let (program, args) = words.split_first().map_or(("", words.as_slice()), |(program, args)| (program.as_str(), args));
-                let args: Vec<&str> = args.iter().map(String::as_str).chain(["sh", "-c", script]).collect();
-                Ok(Channel::local(program.as_ref(), program.as_ref(), &args).map_err(|e| cannot_start(program, &e))?)
+                let (program, args) = words
+                    .split_first()
+                    .map_or(("", words.as_slice()), |(program, args)| (program.as_str(), args));
+                let args: Vec<&str> =
+                    args.iter().map(String::as_str).chain(["sh", "-c", script]).collect();
+                Ok(Channel::local(program.as_ref(), program.as_ref(), &args)
+                    .map_err(|e| cannot_start(program, &e))?)
             }
             Transport::Socket(path) => {
-                let error = Diagnostic::new(Kind::Failed, format!("no command line can be started on {host} by itself"));
+                let error = Diagnostic::new(
+                    Kind::Failed,
+                    format!("no command line can be started on {host} by itself"),
+                );
                 let error = error.note(format!("an agent answers at {}, no shell", path.display()));
-                Err(Box::new(error.hint("use modules such as `command` and `shell`, as the user whom the agent runs as")).into())
+                Err(Box::new(error.hint(
+                    "use modules such as `command` and `shell`, as the user whom the agent runs as",
+                ))
+                .into())
             }
         }
     }
@@ -257,11 +282,13 @@ impl Transport {
         }
     }
 
-    /// Waits until the host stops responding for as long as the connection timeout. Never returns for local, container and socket
-    /// transports.
+    /// Waits until the host stops responding for as long as the connection timeout. Never returns
+    /// for local, container and socket transports.
     pub(crate) async fn silence(&self) {
         match self {
-            Transport::Local | Transport::Inside(_) | Transport::Socket(_) => std::future::pending().await,
+            Transport::Local | Transport::Inside(_) | Transport::Socket(_) => {
+                std::future::pending().await
+            }
             Transport::Ssh(master) => master.silence().await,
             Transport::Bus(route) => route.silence().await,
         }
@@ -279,7 +306,9 @@ impl Transport {
 
 /// Returns the error for a local program that fails to start.
 pub(crate) fn cannot_start(program: &str, error: &std::io::Error) -> Box<Diagnostic> {
-    Box::new(Diagnostic::new(Kind::System, format!("cannot start `{program}`")).note(error.to_string()))
+    Box::new(
+        Diagnostic::new(Kind::System, format!("cannot start `{program}`")).note(error.to_string()),
+    )
 }
 
 #[cfg(test)]
@@ -297,7 +326,8 @@ mod tests {
         for bad in ["", "-x", "a\nb", "$(id)", "a;b", "`id`", "web\\"] {
             assert!(refuse_user(bad).is_err(), "{bad}");
         }
-        for bad in ["", "-oProxyCommand=x", "a b", "a\nb", "$(id)", "a;b", "`id`", "a|b", "a\u{7f}"] {
+        for bad in ["", "-oProxyCommand=x", "a b", "a\nb", "$(id)", "a;b", "`id`", "a|b", "a\u{7f}"]
+        {
             assert!(refuse_option_like(bad).is_err(), "{bad}");
         }
     }

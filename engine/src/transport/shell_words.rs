@@ -33,8 +33,11 @@ pub fn split_args(line: &str) -> Result<Vec<String>> {
                     }
                 }
             }
-            '"' => read_double_quoted(&mut chars, word.get_or_insert_default()).ok_or_else(|| unfinished("a quote is not closed"))?,
-            '\\' => word.get_or_insert_default().push(chars.next().ok_or_else(|| unfinished("a backslash stands at the end"))?),
+            '"' => read_double_quoted(&mut chars, word.get_or_insert_default())
+                .ok_or_else(|| unfinished("a quote is not closed"))?,
+            '\\' => word
+                .get_or_insert_default()
+                .push(chars.next().ok_or_else(|| unfinished("a backslash stands at the end"))?),
             c => word.get_or_insert_default().push(c),
         }
     }
@@ -66,7 +69,10 @@ mod tests {
         let table: &[(&str, &[&str])] = &[
             ("", &[]),
             ("  -J jump  ", &["-J", "jump"]),
-            ("-o ProxyCommand=\"ssh -W %h:%p -q bastion\"", &["-o", "ProxyCommand=ssh -W %h:%p -q bastion"]),
+            (
+                "-o ProxyCommand=\"ssh -W %h:%p -q bastion\"",
+                &["-o", "ProxyCommand=ssh -W %h:%p -q bastion"],
+            ),
             ("-o 'ProxyCommand ssh \"a b\"'", &["-o", "ProxyCommand ssh \"a b\""]),
             (r"a\ b '' c", &["a b", "", "c"]),
             (r#""a\"b\x""#, &[r#"a"b\x"#]),
@@ -81,9 +87,13 @@ mod tests {
 
     #[test]
     fn quoted_words_come_back() {
-        for word in ["", "plain", "a b", "it's", "$HOME", "a\"b", "back\\slash", "new\nline", "ünï"] {
+        for word in ["", "plain", "a b", "it's", "$HOME", "a\"b", "back\\slash", "new\nline", "ünï"]
+        {
             assert_eq!(split_args(&quote(word)).unwrap(), [word]);
-            let out = std::process::Command::new("sh").args(["-c", &format!("printf %s {}", quote(word))]).output().unwrap();
+            let out = std::process::Command::new("sh")
+                .args(["-c", &format!("printf %s {}", quote(word))])
+                .output()
+                .unwrap();
             assert_eq!(String::from_utf8_lossy(&out.stdout), word);
         }
     }

@@ -3,7 +3,9 @@
 
 use super::askpass::Desk;
 use super::channel::{Channel, Ending};
-use super::{Ssh, StartError, cannot_start, ciphers, jump, refuse_option_like, refuse_user, ssh_errors};
+use super::{
+    Ssh, StartError, cannot_start, ciphers, jump, refuse_option_like, refuse_user, ssh_errors,
+};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use sha2::{Digest, Sha256};
 use std::ffi::OsString;
@@ -26,7 +28,8 @@ const RETRY_DELAYS_MS: [u64; 8] = [200, 700, 1500, 2500, 4000, 6000, 8000, 10_00
 /// Limits concurrent retries, since the connections were dropped for arriving at once.
 static RETRY_PERMITS: Semaphore = Semaphore::const_new(4);
 /// ssh's error messages for a connection that closed before authentication began.
-const DROPPED_BEFORE_LOGIN: [&str; 3] = ["_exchange_identification", "Connection closed by UNKNOWN", "during banner exchange"];
+const DROPPED_BEFORE_LOGIN: [&str; 3] =
+    ["_exchange_identification", "Connection closed by UNKNOWN", "during banner exchange"];
 /// The maximum length of the control socket directory: a socket path is limited to 107 bytes, and
 /// ssh appends 17 while creating it.
 const MAX_SOCKET_DIR_LEN: usize = 64;
@@ -47,7 +50,12 @@ pub(crate) struct Master {
 
 impl Master {
     /// Reuses the master of an earlier run, or starts one.
-    pub(crate) async fn open(host: &str, ssh: &Ssh, client: &str, program: &Path) -> Result<Master> {
+    pub(crate) async fn open(
+        host: &str,
+        ssh: &Ssh,
+        client: &str,
+        program: &Path,
+    ) -> Result<Master> {
         refuse_option_like(&ssh.address)?;
         if let Some(user) = &ssh.user {
             refuse_user(user)?;
@@ -75,7 +83,11 @@ impl Master {
 
     /// Returns true if the master responds on its socket.
     pub(crate) async fn alive(&self) -> bool {
-        self.socket.exists() && matches!(tokio::time::timeout(Duration::from_secs(5), self.session.check()).await, Ok(Ok(())))
+        self.socket.exists()
+            && matches!(
+                tokio::time::timeout(Duration::from_secs(5), self.session.check()).await,
+                Ok(Ok(()))
+            )
     }
 
     /// Connects, retrying while the host or its jump host drops connections before authentication.
@@ -84,9 +96,17 @@ impl Master {
         let mut turn = None;
         for pause in RETRY_DELAYS_MS {
             match self.dial(host, program).await {
-                Err(error) if error.notes.iter().any(|line| DROPPED_BEFORE_LOGIN.iter().any(|words| line.contains(words))) => {
+                Err(error)
+                    if error.notes.iter().any(|line| {
+                        DROPPED_BEFORE_LOGIN.iter().any(|words| line.contains(words))
+                    }) =>
+                {
                     drop(turn.take());
-                    tracing::debug!(host, pause_ms = pause, "sshd dropped the connection before the login; retrying");
+                    tracing::debug!(
+                        host,
+                        pause_ms = pause,
+                        "sshd dropped the connection before the login; retrying"
+                    );
                     tokio::time::sleep(Duration::from_millis(pause)).await;
                     turn = RETRY_PERMITS.acquire().await.ok();
                 }
@@ -98,23 +118,40 @@ impl Master {
 
     /// Runs ssh until it has logged in and gone to the background.
     async fn dial(&self, host: &str, program: &Path) -> Result<()> {
-        let system = |e: std::io::Error| Box::new(Diagnostic::new(Kind::System, "cannot start ssh").note(e.to_string()));
+        let system = |e: std::io::Error| {
+            Box::new(Diagnostic::new(Kind::System, "cannot start ssh").note(e.to_string()))
+        };
         // Use a file rather than a pipe, because the master keeps stderr open for its whole
         // lifetime.
         let mut said = tempfile::tempfile().map_err(system)?;
         let mut command = tokio::process::Command::new(&*self.client);
         let ciphers = ciphers::preferred(&self.ssh.args).await;
         let folder = self.socket.parent().unwrap_or(Path::new("/"));
-        let shared = jump::share(&self.ssh, &self.client, folder, self.ssh.timeout + AUTHENTICATION_TIMEOUT).await;
-        let ssh = Ssh { args: shared.unwrap_or_else(|| self.ssh.args.clone()), ..(*self.ssh).clone() };
-        command.args(arguments(&ssh, &self.socket, ciphers)).stdin(Stdio::null()).stdout(Stdio::null()).kill_on_drop(true);
+        let shared =
+            jump::share(&self.ssh, &self.client, folder, self.ssh.timeout + AUTHENTICATION_TIMEOUT)
+                .await;
+        let ssh =
+            Ssh { args: shared.unwrap_or_else(|| self.ssh.args.clone()), ..(*self.ssh).clone() };
+        command
+            .args(arguments(&ssh, &self.socket, ciphers))
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .kill_on_drop(true);
         command.stderr(Stdio::from(said.try_clone().map_err(system)?));
         let desk = match &self.ssh.password {
-            Some(password) => Some(Desk::open(self.socket.with_extension("ask"), password.clone()).map_err(system)?),
+            Some(password) => Some(
+                Desk::open(self.socket.with_extension("ask"), password.clone()).map_err(system)?,
+            ),
             None => None,
         };
         command.envs(desk.iter().flat_map(|desk| desk.environment(program)));
-        tracing::debug!(host, address = self.ssh.address, port = self.ssh.port, user = self.ssh.user, "connecting over SSH");
+        tracing::debug!(
+            host,
+            address = self.ssh.address,
+            port = self.ssh.port,
+            user = self.ssh.user,
+            "connecting over SSH"
+        );
         let mut child = command.spawn().map_err(|e| {
             let error = cannot_start(&self.client, &e);
             if e.kind() == std::io::ErrorKind::NotFound && &*self.client == "ssh" {
@@ -123,7 +160,8 @@ impl Master {
                 error
             }
         })?;
-        let ended = tokio::time::timeout(self.ssh.timeout + AUTHENTICATION_TIMEOUT, child.wait()).await;
+        let ended =
+            tokio::time::timeout(self.ssh.timeout + AUTHENTICATION_TIMEOUT, child.wait()).await;
         let success = matches!(&ended, Ok(Ok(status)) if status.success());
         let mut text = read_stderr(&mut said);
         if success && text.trim().is_empty() {
@@ -133,7 +171,11 @@ impl Master {
             _ if success && self.alive().await => Ok(()),
             Err(_) => {
                 let waited = (self.ssh.timeout + AUTHENTICATION_TIMEOUT).as_secs();
-                Err(Box::new(ssh_errors::unreachable(host, &self.ssh, &format!("{text}\nlogging in timed out after {waited} seconds"))))
+                Err(Box::new(ssh_errors::unreachable(
+                    host,
+                    &self.ssh,
+                    &format!("{text}\nlogging in timed out after {waited} seconds"),
+                )))
             }
             _ => Err(Box::new(ssh_errors::unreachable(host, &self.ssh, &text))),
         }
@@ -153,11 +195,15 @@ impl Master {
     fn start_with_agent(&self, line: &str) -> Result<Channel> {
         let socket = self.socket.to_string_lossy();
         let own: Vec<OsString> = self.ssh.args.iter().map(OsString::from).collect();
-        let mut args: Vec<OsString> = ["-T", "-S", &socket, "-o", "ControlMaster=no", "-o", "LogLevel=ERROR"].map(OsString::from).to_vec();
+        let mut args: Vec<OsString> =
+            ["-T", "-S", &socket, "-o", "ControlMaster=no", "-o", "LogLevel=ERROR"]
+                .map(OsString::from)
+                .to_vec();
         args.extend(own);
         args.extend(["--", &self.ssh.address, line].map(OsString::from));
         let args: Vec<&str> = args.iter().filter_map(|word| word.to_str()).collect();
-        Channel::local(Path::new(&*self.client), Path::new(&*self.client), &args).map_err(|e| cannot_start(&self.client, &e))
+        Channel::local(Path::new(&*self.client), Path::new(&*self.client), &args)
+            .map_err(|e| cannot_start(&self.client, &e))
     }
 
     /// Starts a command in the host's login shell.
@@ -166,11 +212,15 @@ impl Master {
             return Ok(self.start_with_agent(line)?);
         }
         let mut command = self.session.clone().arc_raw_command(line);
-        command.stdin(openssh::Stdio::piped()).stdout(openssh::Stdio::piped()).stderr(openssh::Stdio::piped());
+        command
+            .stdin(openssh::Stdio::piped())
+            .stdout(openssh::Stdio::piped())
+            .stderr(openssh::Stdio::piped());
         // The host behind a reused master may have gone down, so time out sooner and let a new
         // connection find out.
         let doubtful = self.reused && !self.proven.load(Ordering::Relaxed);
-        let patience = if doubtful { self.ssh.timeout } else { self.ssh.timeout + AUTHENTICATION_TIMEOUT };
+        let patience =
+            if doubtful { self.ssh.timeout } else { self.ssh.timeout + AUTHENTICATION_TIMEOUT };
         let mut child = match tokio::time::timeout(patience, command.spawn()).await {
             Ok(Ok(child)) => child,
             Ok(Err(e)) => return Err(self.no_channel(host, &e).await),
@@ -178,7 +228,11 @@ impl Master {
                 if doubtful {
                     self.retire().await;
                 }
-                return Err(Box::new(lost(host).note(format!("no channel was opened within {} seconds", patience.as_secs()))).into());
+                return Err(Box::new(lost(host).note(format!(
+                    "no channel was opened within {} seconds",
+                    patience.as_secs()
+                )))
+                .into());
             }
         };
         self.proven.store(true, Ordering::Relaxed);
@@ -198,7 +252,9 @@ impl Master {
             let code = match child.wait().await {
                 Ok(status) => status.code(),
                 // The `openssh` crate turns exit code 127 into this error.
-                Err(openssh::Error::Remote(e)) if e.kind() == std::io::ErrorKind::NotFound => Some(127),
+                Err(openssh::Error::Remote(e)) if e.kind() == std::io::ErrorKind::NotFound => {
+                    Some(127)
+                }
                 Err(_) => None,
             };
             match code {
@@ -223,7 +279,11 @@ impl Master {
             diagnostic = diagnostic.note(error.to_string());
             cause = error.source();
         }
-        if is_alive { StartError::NoChannel(Box::new(diagnostic)) } else { StartError::Other(Box::new(diagnostic)) }
+        if is_alive {
+            StartError::NoChannel(Box::new(diagnostic))
+        } else {
+            StartError::Other(Box::new(diagnostic))
+        }
     }
 
     /// Waits until the host is unresponsive for as long as the connection timeout. A host that is
@@ -232,7 +292,10 @@ impl Master {
         loop {
             tokio::time::sleep(self.ssh.timeout).await;
             let mut command = self.session.clone().arc_raw_command("true");
-            command.stdin(openssh::Stdio::null()).stdout(openssh::Stdio::null()).stderr(openssh::Stdio::null());
+            command
+                .stdin(openssh::Stdio::null())
+                .stdout(openssh::Stdio::null())
+                .stderr(openssh::Stdio::null());
             if tokio::time::timeout(self.ssh.timeout, command.spawn()).await.is_err() {
                 return self.retire().await;
             }
@@ -271,10 +334,16 @@ fn read_config_files() -> impl Iterator<Item = String> {
     own.into_iter()
         .chain([PathBuf::from("/etc/ssh/ssh_config")])
         .filter_map(|path| std::fs::read_to_string(path).ok())
-        .map(|text| text.lines().filter(|line| !line.trim_start().starts_with('#')).collect::<Vec<_>>().join("\n"))
+        .map(|text| {
+            text.lines()
+                .filter(|line| !line.trim_start().starts_with('#'))
+                .collect::<Vec<_>>()
+                .join("\n")
+        })
 }
 
-/// Ends the summary of [`StartError::NoChannel`]. Do not reword it: released workers report that error over the bus by its summary alone.
+/// Ends the summary of [`StartError::NoChannel`]. Do not reword it: released workers report that
+/// error over the bus by its summary alone.
 pub(super) const NO_CHANNEL: &str = "opens no further channel";
 
 /// Returns the error that the connection to `host` was lost.
@@ -319,7 +388,9 @@ fn arguments(ssh: &Ssh, socket: &Path, ciphers: Option<&str>) -> Vec<OsString> {
     }
     args.extend(ssh.args.iter().map(OsString::from));
     args.extend(["-o", "ServerAliveInterval=15"].map(OsString::from));
-    args.extend(ciphers.into_iter().flat_map(|ciphers| ["-o".into(), format!("Ciphers={ciphers}").into()]));
+    args.extend(
+        ciphers.into_iter().flat_map(|ciphers| ["-o".into(), format!("Ciphers={ciphers}").into()]),
+    );
     args.push("--".into());
     args.push((&ssh.address).into());
     args
@@ -330,10 +401,16 @@ fn arguments(ssh: &Ssh, socket: &Path, ciphers: Option<&str>) -> Vec<OsString> {
 pub(crate) fn remote_shell(host: &str, ssh: &Ssh, client: &str, shared: bool) -> Result<String> {
     refuse_option_like(&ssh.address)?;
     let mut words = vec![client.to_owned()];
-    let socket = if shared { folder()?.join(name(host, ssh, client)).display().to_string() } else { "none".into() };
+    let socket = if shared {
+        folder()?.join(name(host, ssh, client)).display().to_string()
+    } else {
+        "none".into()
+    };
     words.extend(["-S".to_string(), socket]);
     // Drop the options that start a master, and the address, which the calling program adds.
-    let all = arguments(ssh, Path::new(""), None).into_iter().map(|word| word.to_string_lossy().into_owned());
+    let all = arguments(ssh, Path::new(""), None)
+        .into_iter()
+        .map(|word| word.to_string_lossy().into_owned());
     let mut rest = all.skip(5).collect::<Vec<_>>();
     rest.truncate(rest.len().saturating_sub(2));
     // Skip `-o ControlPersist=…`.
@@ -353,7 +430,17 @@ fn quote_for_rsync(word: &str) -> String {
 /// Returns the control socket's name, which is unique to the host and its options. It depends on
 /// whether there is a password but not on the password itself, since the name is visible to others.
 fn name(host: &str, ssh: &Ssh, client: &str) -> String {
-    let all = (host, client, &ssh.address, ssh.port, &ssh.user, &ssh.key_file, ssh.password.is_some(), &ssh.args, ssh.host_key_checking);
+    let all = (
+        host,
+        client,
+        &ssh.address,
+        ssh.port,
+        &ssh.user,
+        &ssh.key_file,
+        ssh.password.is_some(),
+        &ssh.args,
+        ssh.host_key_checking,
+    );
     let digest = Sha256::digest(format!("{all:?}"));
     digest.iter().take(10).map(|byte| format!("{byte:02x}")).collect()
 }
@@ -361,14 +448,17 @@ fn name(host: &str, ssh: &Ssh, client: &str) -> String {
 /// Returns the private directory for control sockets.
 fn folder() -> Result<PathBuf> {
     let own = rustix::process::getuid().as_raw();
-    let variable = |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
+    let variable =
+        |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
     let candidates = [
         variable("XDG_RUNTIME_DIR").map(|dir| dir.join("engine")),
         variable("HOME").map(|dir| dir.join(".cache/engine/ssh")),
         Some(PathBuf::from(format!("/tmp/engine-{own}"))),
     ];
     let mut error = Diagnostic::new(Kind::System, "no private folder for ssh's control sockets");
-    for candidate in candidates.into_iter().flatten().filter(|dir| dir.as_os_str().len() <= MAX_SOCKET_DIR_LEN) {
+    for candidate in
+        candidates.into_iter().flatten().filter(|dir| dir.as_os_str().len() <= MAX_SOCKET_DIR_LEN)
+    {
         match ensure_private_dir(&candidate, own) {
             Ok(()) => return Ok(candidate),
             Err(why) => error = error.note(format!("{}: {why}", candidate.display())),
@@ -379,13 +469,18 @@ fn folder() -> Result<PathBuf> {
 
 /// Creates a directory that only its owner can access, or verifies and restricts an existing one.
 fn ensure_private_dir(folder: &Path, own: u32) -> Result<(), String> {
-    std::fs::DirBuilder::new().recursive(true).mode(0o700).create(folder).map_err(|e| e.to_string())?;
+    std::fs::DirBuilder::new()
+        .recursive(true)
+        .mode(0o700)
+        .create(folder)
+        .map_err(|e| e.to_string())?;
     let found = std::fs::symlink_metadata(folder).map_err(|e| e.to_string())?;
     if !found.is_dir() || found.uid() != own {
         return Err("not a folder of yours".to_owned());
     }
     if found.mode() & 0o077 != 0 {
-        std::fs::set_permissions(folder, std::fs::Permissions::from_mode(0o700)).map_err(|e| e.to_string())?;
+        std::fs::set_permissions(folder, std::fs::Permissions::from_mode(0o700))
+            .map_err(|e| e.to_string())?;
     }
     Ok(())
 }
@@ -400,8 +495,12 @@ pub(super) async fn lock(path: PathBuf) -> Result<File> {
     });
     match locked.await {
         Ok(Ok(file)) => Ok(file),
-        Ok(Err(e)) => Err(Box::new(Diagnostic::new(Kind::System, "cannot lock ssh's control socket").note(e.to_string()))),
-        Err(e) => Err(Box::new(Diagnostic::new(Kind::System, "cannot lock ssh's control socket").note(e.to_string()))),
+        Ok(Err(e)) => Err(Box::new(
+            Diagnostic::new(Kind::System, "cannot lock ssh's control socket").note(e.to_string()),
+        )),
+        Err(e) => Err(Box::new(
+            Diagnostic::new(Kind::System, "cannot lock ssh's control socket").note(e.to_string()),
+        )),
     }
 }
 
@@ -436,8 +535,12 @@ mod tests {
             "-M -N -f -S /run/ctl -o ControlPersist=60s -o RemoteCommand=none -o BatchMode=yes -o ConnectTimeout=10 -p 2222 -i ~/.ssh/id -l deploy \
              -J jump -o ProxyCommand=nc %h %p -o ServerAliveInterval=15 -o Ciphers=aes128-ctr -- 10.0.0.1"
         );
-        let open = line(&Ssh { host_key_checking: false, password: Some("s3cret".into()), ..ssh() });
-        assert!(open.contains("-o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null"), "{open}");
+        let open =
+            line(&Ssh { host_key_checking: false, password: Some("s3cret".into()), ..ssh() });
+        assert!(
+            open.contains("-o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null"),
+            "{open}"
+        );
         assert!(open.contains("BatchMode=no") && !open.contains("s3cret"), "{open}");
     }
 
@@ -461,7 +564,10 @@ mod tests {
         assert_ne!(base, name("db", &ssh()));
         assert_ne!(base, name("web", &Ssh { port: None, ..ssh() }));
         assert_ne!(base, name("web", &Ssh { args: vec![], ..ssh() }));
-        assert_eq!(name("web", &Ssh { password: Some("a".into()), ..ssh() }), name("web", &Ssh { password: Some("b".into()), ..ssh() }));
+        assert_eq!(
+            name("web", &Ssh { password: Some("a".into()), ..ssh() }),
+            name("web", &Ssh { password: Some("b".into()), ..ssh() })
+        );
     }
 
     #[test]

@@ -5,7 +5,8 @@ use language::diagnostic::Diagnostic;
 /// A failure to start a command, classified by how the caller can recover from it.
 #[derive(Debug)]
 pub(crate) enum StartError {
-    /// The host allows no more sessions on this connection (`MaxSessions`). Another connection may work.
+    /// The host allows no more sessions on this connection (`MaxSessions`). Another connection may
+    /// work.
     NoChannel(Box<Diagnostic>),
     /// The user has no directory from which the agent can run. A copy that root shares may work.
     NoDirectory(Box<Diagnostic>),
@@ -20,7 +21,9 @@ impl From<Box<Diagnostic>> for StartError {
 
 impl From<StartError> for Box<Diagnostic> {
     fn from(error: StartError) -> Box<Diagnostic> {
-        let (StartError::NoChannel(error) | StartError::NoDirectory(error) | StartError::Other(error)) = error;
+        let (StartError::NoChannel(error)
+        | StartError::NoDirectory(error)
+        | StartError::Other(error)) = error;
         error
     }
 }

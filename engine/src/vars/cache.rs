@@ -22,13 +22,18 @@ pub struct FactCache {
 impl FactCache {
     fn path(&self, host: &str) -> Option<PathBuf> {
         // A name with a slash could escape the directory.
-        (!host.contains('/')).then(|| self.folder.join(format!("{}{FORMAT_PREFIX}{host}", self.prefix)))
+        (!host.contains('/'))
+            .then(|| self.folder.join(format!("{}{FORMAT_PREFIX}{host}", self.prefix)))
     }
 
     /// Returns a host's facts, if they are cached and have not expired.
     pub fn load(&self, host: &str) -> Option<Map> {
         let path = self.path(host)?;
-        let age = std::fs::metadata(&path).ok()?.modified().ok().and_then(|t| SystemTime::now().duration_since(t).ok());
+        let age = std::fs::metadata(&path)
+            .ok()?
+            .modified()
+            .ok()
+            .and_then(|t| SystemTime::now().duration_since(t).ok());
         if self.timeout.zip(age).is_some_and(|(limit, age)| age > limit) {
             return None;
         }
@@ -40,14 +45,21 @@ impl FactCache {
     /// Caches a host's facts. If that fails, they are gathered again next time.
     pub fn store(&self, host: &str, facts: &Map) {
         let Some(path) = self.path(host) else { return };
-        let visible: Map =
-            facts.iter().filter(|(_, v)| !v.has_secret() && v.first_unknown().is_none()).map(|(k, v)| (k.clone(), v.clone())).collect();
+        let visible: Map = facts
+            .iter()
+            .filter(|(_, v)| !v.has_secret() && v.first_unknown().is_none())
+            .map(|(k, v)| (k.clone(), v.clone()))
+            .collect();
         if visible.is_empty() {
             let _ = std::fs::remove_file(path);
             return;
         }
         let payload = Value::from(visible).to_json().to_string();
-        let _ = write_atomically(&self.folder, &path, json!({"__payload__": payload}).to_string().as_bytes());
+        let _ = write_atomically(
+            &self.folder,
+            &path,
+            json!({"__payload__": payload}).to_string().as_bytes(),
+        );
     }
 
     /// Removes the facts of these hosts.
@@ -58,7 +70,8 @@ impl FactCache {
     }
 }
 
-/// Replaces the file at `path` atomically through a temporary file in `folder`, which is created if missing.
+/// Replaces the file at `path` atomically through a temporary file in `folder`, which is created if
+/// missing.
 fn write_atomically(folder: &Path, path: &Path, bytes: &[u8]) -> std::io::Result<()> {
     use std::io::Write;
     std::fs::create_dir_all(folder)?;
@@ -71,7 +84,9 @@ fn write_atomically(folder: &Path, path: &Path, bytes: &[u8]) -> std::io::Result
 /// Removes the type tags that Ansible adds to values.
 fn plain(json: Json) -> Json {
     match json {
-        Json::Object(mut map) if map.contains_key("__ansible_type") && map.contains_key("value") => {
+        Json::Object(mut map)
+            if map.contains_key("__ansible_type") && map.contains_key("value") =>
+        {
             plain(map.remove("value").unwrap_or_default())
         }
         Json::Object(map) => map.into_iter().map(|(k, v)| (k, plain(v))).collect(),
@@ -87,10 +102,15 @@ mod tests {
     #[test]
     fn facts_are_kept_and_read_as_ansible_writes_them() {
         let folder = tempfile::tempdir().unwrap();
-        let cache = FactCache { folder: folder.path().to_path_buf(), prefix: "p_".into(), timeout: None };
+        let cache =
+            FactCache { folder: folder.path().to_path_buf(), prefix: "p_".into(), timeout: None };
         assert!(cache.load("h").is_none());
-        let facts: Map =
-            [(Value::str("ansible_a"), Value::Int(1)), (Value::str("b"), Value::list([Value::str("x")]))].into_iter().collect();
+        let facts: Map = [
+            (Value::str("ansible_a"), Value::Int(1)),
+            (Value::str("b"), Value::list([Value::str("x")])),
+        ]
+        .into_iter()
+        .collect();
         cache.store("h", &facts);
         assert_eq!(cache.load("h"), Some(facts));
         let tagged = r#"{"__payload__": "{\"a\": {\"value\": \"1\", \"tags\": [], \"__ansible_type\": \"_AnsibleTaggedStr\"}}"}"#;

@@ -8,7 +8,8 @@ use protocol::value::Map;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// Everything that a task inherits from its play, roles, blocks and includes, together with its own keywords.
+/// Everything that a task inherits from its play, roles, blocks and includes, together with its own
+/// keywords.
 #[derive(Debug, Clone, Default)]
 pub struct Context {
     /// Conditions, outermost first. All must be true.
@@ -19,7 +20,8 @@ pub struct Context {
     pub vars: Vec<Arc<Vars>>,
     /// `vars` of includes, outermost first. They have higher precedence than other `vars`.
     pub params: Vec<Arc<Vars>>,
-    /// Every other keyword, outermost first. The innermost wins, except that `environment` and `module_defaults` are combined.
+    /// Every other keyword, outermost first. The innermost wins, except that `environment` and
+    /// `module_defaults` are combined.
     pub others: HashMap<String, Vec<Node>>,
     /// The handlers notified by enclosing blocks.
     pub notify: Vec<Node>,
@@ -52,7 +54,9 @@ impl Context {
     /// Enters a role. Its tasks search the role's own collections, not the caller's.
     pub(crate) fn enter(&mut self, role: Arc<RoleInstance>) {
         self.others.remove("collections");
-        self.others.extend(role.role.collections.clone().map(|named| ("collections".to_owned(), vec![named])));
+        self.others.extend(
+            role.role.collections.clone().map(|named| ("collections".to_owned(), vec![named])),
+        );
         self.role = Some(role);
     }
 }

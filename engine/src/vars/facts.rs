@@ -98,20 +98,34 @@ pub(crate) fn reaches(name: &str) -> bool {
     }
     let Some(bare) = name.strip_prefix("ansible_") else { return false };
     // Container network interfaces have similar names, such as `ansible_docker_gwbridge`.
-    let inside =
-        || bare.split_once('_').is_some_and(|(kind, option)| container::KINDS.contains(&kind) && container::OPTIONS.contains(&option));
-    bare.ends_with("_interpreter") || PLUGIN_OPTION_PREFIXES.iter().any(|start| bare.starts_with(start)) || inside()
+    let inside = || {
+        bare.split_once('_').is_some_and(|(kind, option)| {
+            container::KINDS.contains(&kind) && container::OPTIONS.contains(&option)
+        })
+    };
+    bare.ends_with("_interpreter")
+        || PLUGIN_OPTION_PREFIXES.iter().any(|start| bare.starts_with(start))
+        || inside()
 }
 
 /// Returns true if a fact with this name becomes a variable.
 pub(super) fn counts(name: &str) -> bool {
-    !reaches(name) && ![magic::NAMES, &TASK_VARIABLES, &SETTING_VARIABLES, FUNCTIONS].iter().any(|names| names.contains(&name))
+    !reaches(name)
+        && ![magic::NAMES, &TASK_VARIABLES, &SETTING_VARIABLES, FUNCTIONS]
+            .iter()
+            .any(|names| names.contains(&name))
 }
 
 /// Returns the warning that a host's fact has a restricted name and does not become a variable.
 pub(super) fn left_out(name: &str, host: &str) -> Diagnostic {
-    let why = if reaches(name) { "only you say how hosts are reached" } else { "the name is the program's own" };
-    let warning = Diagnostic::input(format!("the fact `{name}` of host `{host}` does not count as a variable: {why}"));
+    let why = if reaches(name) {
+        "only you say how hosts are reached"
+    } else {
+        "the name is the program's own"
+    };
+    let warning = Diagnostic::input(format!(
+        "the fact `{name}` of host `{host}` does not count as a variable: {why}"
+    ));
     warning.said(format!("Removed restricted key from module data: {name}"))
 }
 
@@ -157,7 +171,11 @@ mod tests {
                 asked.extend(container::names(kind, ending).0);
                 Ok(None)
             };
-            ContainerConnection::new(kind, ContainerVariables { name: "/srv/root", user: None, option: &mut option }).unwrap();
+            ContainerConnection::new(
+                kind,
+                ContainerVariables { name: "/srv/root", user: None, option: &mut option },
+            )
+            .unwrap();
             asked.push(format!("ansible_{kind}_user"));
             assert_eq!(asked.iter().find(|name| counts(name)), None);
         }

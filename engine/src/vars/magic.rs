@@ -52,7 +52,8 @@ pub(crate) const NAMES: &[&str] = &[
 ];
 
 /// Variables that expose the state of other hosts.
-pub(crate) const OF_OTHERS: [&str; 4] = ["hostvars", "ansible_play_hosts", "play_hosts", "ansible_play_batch"];
+pub(crate) const OF_OTHERS: [&str; 4] =
+    ["hostvars", "ansible_play_hosts", "play_hosts", "ansible_play_batch"];
 
 /// Returns an absolute path as a string without a trailing slash. An empty path means the current
 /// directory.
@@ -97,18 +98,25 @@ pub(super) fn lookup(scope: &Levels, name: &str) -> Option<Binding> {
         "ansible_skip_tags" => return list_binding(&fleet.options.skip_tags),
         "ansible_limit" => return fleet.options.limit.as_ref().and_then(|l| value(l.as_str())),
         // Inventories set `ansible_python_interpreter` to it.
-        "ansible_playbook_python" => return value(crate::inventory::python().unwrap_or_else(|| "/usr/bin/python3".into())),
+        "ansible_playbook_python" => {
+            return value(crate::inventory::python().unwrap_or_else(|| "/usr/bin/python3".into()));
+        }
         "ansible_config_file" => return Some(Binding::Value(Value::Null)),
         "ansible_version" => return Some(Binding::Value(version())),
         "ansible_inventory_sources" => {
-            return list_binding(read(&fleet.inventory).sources.iter().map(|p| p.display().to_string()));
+            return list_binding(
+                read(&fleet.inventory).sources.iter().map(|p| p.display().to_string()),
+            );
         }
         _ => {}
     }
-    host_variable(scope, name).or_else(|| play_variable(scope, name)).or_else(|| role_variable(scope, name))
+    host_variable(scope, name)
+        .or_else(|| play_variable(scope, name))
+        .or_else(|| role_variable(scope, name))
 }
 
-/// Looks up a magic variable of the host, such as `inventory_hostname`, `group_names` or `ansible_facts`.
+/// Looks up a magic variable of the host, such as `inventory_hostname`, `group_names` or
+/// `ansible_facts`.
 fn host_variable(scope: &Levels, name: &str) -> Option<Binding> {
     let host = scope.host.as_ref()?;
     match name {
@@ -117,14 +125,20 @@ fn host_variable(scope: &Levels, name: &str) -> Option<Binding> {
         "group_names" => {
             let names = read(&scope.fleet.inventory).groups_of(&host.name);
             let implicit = !read(&scope.fleet.inventory).hosts.contains_key(&*host.name);
-            list_binding(if names.is_empty() && !implicit { vec!["ungrouped".to_string()] } else { names })
+            list_binding(if names.is_empty() && !implicit {
+                vec!["ungrouped".to_string()]
+            } else {
+                names
+            })
         }
         "ansible_facts" => {
             let to_come = || scope.pending.as_ref().and_then(|pending| pending.all_facts());
             let known = || {
                 let facts = read(&host.facts).clone();
                 match read(&host.open).facts() {
-                    Some(whence) => Binding::Scope(Arc::new(OpenFacts { facts, whence: whence.clone() })),
+                    Some(whence) => {
+                        Binding::Scope(Arc::new(OpenFacts { facts, whence: whence.clone() }))
+                    }
                     None => Binding::Value(Value::Map(facts)),
                 }
             };
@@ -138,7 +152,11 @@ fn host_variable(scope: &Levels, name: &str) -> Option<Binding> {
                 None => inventory.sources.first(),
             }?;
             if crate::inventory::is_list(&path.to_string_lossy()) {
-                return if name == "inventory_dir" { Some(Binding::Value(Value::Null)) } else { value(path.display().to_string()) };
+                return if name == "inventory_dir" {
+                    Some(Binding::Value(Value::Null))
+                } else {
+                    value(path.display().to_string())
+                };
             }
             let path = std::path::absolute(path).unwrap_or_else(|_| path.clone());
             let shown = match name {
@@ -187,16 +205,17 @@ const CONNECTION_ALIASES: [&[&str]; 8] = [
     &["ansible_become_password", "ansible_become_pass"],
 ];
 
-/// Looks up a connection variable by its aliases, such as `ansible_ssh_host` for `ansible_host`. Tasks see the result, but `hostvars` does
-/// not.
+/// Looks up a connection variable by its aliases, such as `ansible_ssh_host` for `ansible_host`.
+/// Tasks see the result, but `hostvars` does not.
 pub(super) fn otherwise_named(scope: &Levels, name: &str) -> Option<Binding> {
     scope.play.as_ref()?;
     let names = CONNECTION_ALIASES.iter().find(|names| names.contains(&name))?;
     names.iter().filter(|other| **other != name).find_map(|other| scope.leveled(other))
 }
 
-/// Returns the default of a connection variable (`ansible_host`, `ansible_user`, `ansible_connection` …) that no variable sets, from
-/// keywords and options. Tasks see it, but `hostvars` does not.
+/// Returns the default of a connection variable (`ansible_host`, `ansible_user`,
+/// `ansible_connection` …) that no variable sets, from keywords and options. Tasks see it, but
+/// `hostvars` does not.
 pub(super) fn way(scope: &Levels, name: &str) -> Option<Binding> {
     let host = scope.host_name().filter(|_| scope.play.is_some())?;
     let implicit = || host == "localhost" && !read(&scope.fleet.inventory).hosts.contains_key(host);
@@ -206,20 +225,37 @@ pub(super) fn way(scope: &Levels, name: &str) -> Option<Binding> {
         // The code that resolves the login reads the keyword itself, after the variables.
         "ansible_user" | "ansible_ssh_user" if !scope.as_told => {
             let keyword = scope.context.as_ref().and_then(|context| context.nearest("remote_user"));
-            match keyword.filter(|node| !node.as_str().is_some_and(|text| USER_ALIASES.iter().any(|name| text.contains(name)))) {
+            match keyword.filter(|node| {
+                !node
+                    .as_str()
+                    .is_some_and(|text| USER_ALIASES.iter().any(|name| text.contains(name)))
+            }) {
                 Some(keyword) => Some(Binding::Source(keyword.clone())),
                 None => scope.fleet.login.user.as_deref().and_then(value),
             }
         }
-        "ansible_private_key_file" | "ansible_ssh_private_key_file" => scope.fleet.login.key_file.as_deref().and_then(value),
-        "ansible_connection" => match scope.context.as_ref().and_then(|context| context.nearest("connection")) {
-            // Unless the keyword refers to this variable: `connection: "{{ ansible_connection |
-            // default('ssh') }}"`.
-            Some(keyword) if !keyword.as_str().is_some_and(|text| text.contains("ansible_connection")) => {
-                Some(Binding::Source(keyword.clone()))
+        "ansible_private_key_file" | "ansible_ssh_private_key_file" => {
+            scope.fleet.login.key_file.as_deref().and_then(value)
+        }
+        "ansible_connection" => {
+            match scope.context.as_ref().and_then(|context| context.nearest("connection")) {
+                // Unless the keyword refers to this variable: `connection: "{{ ansible_connection |
+                // default('ssh') }}"`.
+                Some(keyword)
+                    if !keyword
+                        .as_str()
+                        .is_some_and(|text| text.contains("ansible_connection")) =>
+                {
+                    Some(Binding::Source(keyword.clone()))
+                }
+                _ => value(
+                    options
+                        .connection
+                        .as_deref()
+                        .unwrap_or_else(|| if implicit() { "local" } else { "ssh" }),
+                ),
             }
-            _ => value(options.connection.as_deref().unwrap_or_else(|| if implicit() { "local" } else { "ssh" })),
-        },
+        }
         "ansible_timeout" | "ansible_ssh_timeout" => value(options.timeout as i64),
         "ansible_shell_executable" => value("/bin/sh"),
         "ansible_pipelining" | "ansible_ssh_pipelining" => value(false),
@@ -237,16 +273,26 @@ fn play_variable(scope: &Levels, name: &str) -> Option<Binding> {
         "ansible_play_hosts" | "play_hosts" => Some(Binding::Value(play.shown().active)),
         "ansible_play_name" => value(play.name.as_str()),
         "role_names" | "ansible_play_role_names" => list_binding(roles(play, |r| !r.dependency)),
-        "ansible_dependent_role_names" => list_binding(roles(play, |r| r.dependency).into_iter().collect::<IndexSet<String>>()),
-        "ansible_role_names" => list_binding(roles(play, |_| true).into_iter().collect::<BTreeSet<String>>()),
-        "ansible_search_path" => list_binding(scope.search_path("").iter().map(|p| absolute_path(p)).collect::<IndexSet<String>>()),
+        "ansible_dependent_role_names" => {
+            list_binding(roles(play, |r| r.dependency).into_iter().collect::<IndexSet<String>>())
+        }
+        "ansible_role_names" => {
+            list_binding(roles(play, |_| true).into_iter().collect::<BTreeSet<String>>())
+        }
+        "ansible_search_path" => list_binding(
+            scope.search_path("").iter().map(|p| absolute_path(p)).collect::<IndexSet<String>>(),
+        ),
         _ => None,
     }
 }
 
 /// The names of the play's roles.
 fn roles(play: &PlayInstance, wanted: impl Fn(&RoleInstance) -> bool) -> Vec<String> {
-    read(&play.used).iter().filter(|used| wanted(&used.instance)).map(|used| used.instance.full_name()).collect()
+    read(&play.used)
+        .iter()
+        .filter(|used| wanted(&used.instance))
+        .map(|used| used.instance.full_name())
+        .collect()
 }
 
 /// Looks up a magic variable of the task's role, such as `role_name` or `role_path`.
@@ -261,10 +307,14 @@ fn role_variable(scope: &Levels, name: &str) -> Option<Binding> {
     match name {
         "role_name" => value(role.short_name()),
         "ansible_role_name" => value(role.full_name()),
-        "ansible_collection_name" => Some(Binding::Value(role.collection().map_or(Value::Null, Value::from))),
+        "ansible_collection_name" => {
+            Some(Binding::Value(role.collection().map_or(Value::Null, Value::from)))
+        }
         "role_path" => value(absolute_path(&role.role.path)),
         "ansible_parent_role_names" => list_binding(parents().iter().map(|r| r.full_name())),
-        "ansible_parent_role_paths" => list_binding(parents().iter().map(|r| r.role.path.display().to_string())),
+        "ansible_parent_role_paths" => {
+            list_binding(parents().iter().map(|r| r.role.path.display().to_string()))
+        }
         _ => None,
     }
 }
@@ -273,7 +323,9 @@ fn role_variable(scope: &Levels, name: &str) -> Option<Binding> {
 fn version() -> Value {
     let mut map = Map::default();
     map.insert(Value::str("full"), ANSIBLE_CORE_VERSION.into());
-    for (name, part) in ["major", "minor", "revision"].into_iter().zip(ANSIBLE_CORE_VERSION.split('.')) {
+    for (name, part) in
+        ["major", "minor", "revision"].into_iter().zip(ANSIBLE_CORE_VERSION.split('.'))
+    {
         map.insert(Value::str(name), part.parse::<i64>().unwrap_or_default().into());
     }
     map.insert(Value::str("string"), ANSIBLE_CORE_VERSION.into());

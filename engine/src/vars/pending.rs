@@ -54,17 +54,30 @@ pub struct PendingView {
 }
 
 impl PendingView {
-    /// Creates the view for a task that is evaluated while earlier steps with these expected effects are still running.
+    /// Creates the view for a task that is evaluated while earlier steps with these expected
+    /// effects are still running.
     pub fn new(effects: Vec<Arc<ExpectedEffects>>, other_hosts_pending: bool) -> PendingView {
-        let setting_variables = effects.iter().filter(|effects| !effects.variables.is_empty()).cloned().collect();
+        let setting_variables =
+            effects.iter().filter(|effects| !effects.variables.is_empty()).cloned().collect();
         let facts = effects.iter().map(|effects| effects.facts).max().unwrap_or_default();
-        PendingView { effects, setting_variables, facts, other_hosts_pending, ..PendingView::default() }
+        PendingView {
+            effects,
+            setting_variables,
+            facts,
+            other_hosts_pending,
+            ..PendingView::default()
+        }
     }
 
-    /// Creates a fresh view with the pending steps of `view`, if any, plus one more step with these effects.
+    /// Creates a fresh view with the pending steps of `view`, if any, plus one more step with these
+    /// effects.
     #[must_use]
-    pub fn behind_one_more(view: Option<&PendingView>, effects: Arc<ExpectedEffects>) -> PendingView {
-        let all = view.iter().flat_map(|view| view.effects().iter().cloned()).chain([effects]).collect();
+    pub fn behind_one_more(
+        view: Option<&PendingView>,
+        effects: Arc<ExpectedEffects>,
+    ) -> PendingView {
+        let all =
+            view.iter().flat_map(|view| view.effects().iter().cloned()).chain([effects]).collect();
         PendingView::new(all, view.is_some_and(|view| view.other_hosts_pending))
     }
 
@@ -119,7 +132,10 @@ impl PendingView {
     /// Records that the evaluation looked for a file on the controller, which invalidates it if a
     /// pending step may write such files.
     pub(super) fn read_controller_files(&self) {
-        self.is_void.fetch_or(self.effects().iter().any(|effects| effects.writes_controller_files), Ordering::Relaxed);
+        self.is_void.fetch_or(
+            self.effects().iter().any(|effects| effects.writes_controller_files),
+            Ordering::Relaxed,
+        );
     }
 
     /// Records a read of other hosts, possibly including this one. `hostvars` does not expose
@@ -137,20 +153,23 @@ impl PendingView {
         Some(Binding::Value(value.clone().unwrap_or_else(|| self.not_known_yet(name))))
     }
 
-    /// Returns an unknown value, and invalidates the evaluation, if a pending step may report this fact. Otherwise returns `None`.
+    /// Returns an unknown value, and invalidates the evaluation, if a pending step may report this
+    /// fact. Otherwise returns `None`.
     pub(super) fn fact(&self, name: &str) -> Option<Binding> {
         let is_expected = match self.facts {
             ExpectedFacts::None => false,
             ExpectedFacts::Gathered => name.starts_with("ansible_"),
             ExpectedFacts::Any => true,
         };
-        (is_expected && !self.is_settled() && facts::counts(name)).then(|| Binding::Value(self.not_known_yet(name)))
+        (is_expected && !self.is_settled() && facts::counts(name))
+            .then(|| Binding::Value(self.not_known_yet(name)))
     }
 
-    /// Returns an unknown value for `ansible_facts`, and invalidates the evaluation, if a pending step may report facts. Otherwise returns
-    /// `None`.
+    /// Returns an unknown value for `ansible_facts`, and invalidates the evaluation, if a pending
+    /// step may report facts. Otherwise returns `None`.
     pub(super) fn all_facts(&self) -> Option<Binding> {
-        (self.facts != ExpectedFacts::None && !self.is_settled()).then(|| Binding::Value(self.not_known_yet("ansible_facts")))
+        (self.facts != ExpectedFacts::None && !self.is_settled())
+            .then(|| Binding::Value(self.not_known_yet("ansible_facts")))
     }
 
     /// Invalidates the evaluation and returns an unknown value for `name`.
@@ -167,9 +186,18 @@ mod tests {
     #[test]
     fn only_what_a_host_may_report_waits_for_its_facts() {
         let waits = |name: &str| {
-            let view = PendingView::new(vec![Arc::new(ExpectedEffects { facts: ExpectedFacts::Any, ..ExpectedEffects::default() })], false);
+            let view = PendingView::new(
+                vec![Arc::new(ExpectedEffects {
+                    facts: ExpectedFacts::Any,
+                    ..ExpectedEffects::default()
+                })],
+                false,
+            );
             view.fact(name).is_some() && !view.is_valid()
         };
-        assert_eq!(["ansible_distribution", "ansible_user", "ansible_inject_invocation"].map(waits), [true, false, false]);
+        assert_eq!(
+            ["ansible_distribution", "ansible_user", "ansible_inject_invocation"].map(waits),
+            [true, false, false]
+        );
     }
 }

@@ -36,9 +36,12 @@ pub struct RoleInstance {
 impl RoleInstance {
     /// The collection that contains the role: `namespace.name`.
     pub fn collection(&self) -> Option<String> {
-        let parts: Vec<_> = self.role.path.components().map(|part| part.as_os_str().to_string_lossy()).collect();
+        let parts: Vec<_> =
+            self.role.path.components().map(|part| part.as_os_str().to_string_lossy()).collect();
         match parts.as_slice() {
-            [.., collections, namespace, name, roles, _] if collections == "ansible_collections" && roles == "roles" => {
+            [.., collections, namespace, name, roles, _]
+                if collections == "ansible_collections" && roles == "roles" =>
+            {
                 Some(format!("{namespace}.{name}"))
             }
             _ => None,
@@ -47,13 +50,18 @@ impl RoleInstance {
 
     /// The name without the collection.
     pub fn short_name(&self) -> String {
-        let inside = self.collection().and_then(|collection| self.name.strip_prefix(&collection)?.strip_prefix('.').map(str::to_owned));
+        let inside = self.collection().and_then(|collection| {
+            self.name.strip_prefix(&collection)?.strip_prefix('.').map(str::to_owned)
+        });
         inside.unwrap_or_else(|| self.name.clone())
     }
 
     /// The fully qualified name, even if the play omitted the collection.
     pub fn full_name(&self) -> String {
-        self.collection().map_or_else(|| self.name.clone(), |collection| format!("{collection}.{}", self.short_name()))
+        self.collection().map_or_else(
+            || self.name.clone(),
+            |collection| format!("{collection}.{}", self.short_name()),
+        )
     }
 
     /// Adds a dependency to this role and to the roles that depend on it.
@@ -142,8 +150,8 @@ pub struct VisibleHosts {
 }
 
 impl PlayInstance {
-    /// Returns the host lists behind `ansible_play_hosts_all`, `ansible_play_hosts` and `ansible_play_batch`, cached until a host leaves
-    /// the play.
+    /// Returns the host lists behind `ansible_play_hosts_all`, `ansible_play_hosts` and
+    /// `ansible_play_batch`, cached until a host leaves the play.
     pub fn shown(&self) -> VisibleHosts {
         let gone = read(&self.gone);
         let mut shown = lock(&self.shown);
@@ -151,8 +159,17 @@ impl PlayInstance {
             Some(known) if known.gone == gone.len() => known.clone(),
             _ => {
                 let all = Value::list(self.all_hosts.iter().map(Value::str));
-                let left = |hosts: &[String]| Value::list(hosts.iter().filter(|host| !gone.contains(*host)).map(Value::str));
-                shown.insert(VisibleHosts { gone: gone.len(), all, active: left(&self.all_hosts), batch: left(&self.batch) }).clone()
+                let left = |hosts: &[String]| {
+                    Value::list(hosts.iter().filter(|host| !gone.contains(*host)).map(Value::str))
+                };
+                shown
+                    .insert(VisibleHosts {
+                        gone: gone.len(),
+                        all,
+                        active: left(&self.all_hosts),
+                        batch: left(&self.batch),
+                    })
+                    .clone()
             }
         }
     }

@@ -12,8 +12,9 @@ use std::sync::RwLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 tokio::task_local! {
-    /// True once the current task has read something that depends on `ansible_check_mode`. It is task-local because templates also read
-    /// variables through scopes that belong to no task, such as `hostvars`.
+    /// True once the current task has read something that depends on `ansible_check_mode`. It is
+    /// task-local because templates also read variables through scopes that belong to no task, such
+    /// as `hostvars`.
     static TASK_DEPENDS: Cell<bool>;
 }
 
@@ -86,7 +87,8 @@ pub(crate) fn without_executing<T>(render: impl FnOnce() -> T) -> T {
     TASK_DEPENDS.sync_scope(Cell::new(true), render)
 }
 
-/// Returns true if the current task must not execute anything, because Ansible's check mode might not run it in the same way.
+/// Returns true if the current task must not execute anything, because Ansible's check mode might
+/// not run it in the same way.
 pub(crate) fn must_not_execute() -> bool {
     TASK_DEPENDS.try_with(Cell::get).unwrap_or(false)
 }

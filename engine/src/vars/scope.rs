@@ -1,8 +1,8 @@
 //! The scope of one task on one host. Resolves variables by precedence level.
 
 use super::{
-    Context, ExpectedEffects, Fleet, HostMemory, PendingView, PlayInstance, RoleInstance, TaskResults, UncertainVariables, facts, last,
-    lock, magic, read,
+    Context, ExpectedEffects, Fleet, HostMemory, PendingView, PlayInstance, RoleInstance,
+    TaskResults, UncertainVariables, facts, last, lock, magic, read,
 };
 use crate::inventory::merge;
 use crate::playbook::search;
@@ -93,7 +93,8 @@ impl HostScope {
         self.with(|levels| levels.context = Some(context))
     }
 
-    /// Returns this scope for another host, without the task's context (its role, `vars` and keywords).
+    /// Returns this scope for another host, without the task's context (its role, `vars` and
+    /// keywords).
     #[must_use]
     pub fn elsewhere(&self, host: &str) -> HostScope {
         let host = Some(self.fleet.memory(host));
@@ -109,7 +110,11 @@ impl HostScope {
     /// Exposes the running task's results, or hides them if `results` is `None`.
     #[must_use]
     pub fn with_results(&self, results: Option<Arc<TaskResults>>) -> HostScope {
-        if self.0.results.is_none() && results.is_none() { self.clone() } else { self.clone().with(|levels| levels.results = results) }
+        if self.0.results.is_none() && results.is_none() {
+            self.clone()
+        } else {
+            self.clone().with(|levels| levels.results = results)
+        }
     }
 
     /// Sets the task's module, which determines the directories searched for files.
@@ -122,13 +127,21 @@ impl HostScope {
     /// not override the user's variables.
     #[must_use]
     pub fn as_told(&self) -> HostScope {
-        if self.0.as_told { self.clone() } else { self.clone().with(|levels| levels.as_told = true) }
+        if self.0.as_told {
+            self.clone()
+        } else {
+            self.clone().with(|levels| levels.as_told = true)
+        }
     }
 
     /// Sets whether `no_log` applies.
     #[must_use]
     pub fn hiding(&self, hidden: bool) -> HostScope {
-        if self.0.hidden == hidden { self.clone() } else { self.clone().with(|levels| levels.hidden = hidden) }
+        if self.0.hidden == hidden {
+            self.clone()
+        } else {
+            self.clone().with(|levels| levels.hidden = hidden)
+        }
     }
 
     /// Sets the pending effects of earlier steps.
@@ -140,7 +153,8 @@ impl HostScope {
     /// Adds one more unfinished step.
     #[must_use]
     pub fn behind_step(self, effects: Arc<ExpectedEffects>) -> HostScope {
-        let pending = Some(Arc::new(PendingView::behind_one_more(self.pending.as_deref(), effects)));
+        let pending =
+            Some(Arc::new(PendingView::behind_one_more(self.pending.as_deref(), effects)));
         self.with_pending(pending)
     }
 
@@ -158,24 +172,32 @@ impl Levels {
 
     /// Returns the task's role and its parent roles.
     fn roles(&self) -> impl Iterator<Item = &Arc<RoleInstance>> {
-        std::iter::successors(self.context.as_ref().and_then(|c| c.role.as_ref()), |role| role.parent.as_ref())
+        std::iter::successors(self.context.as_ref().and_then(|c| c.role.as_ref()), |role| {
+            role.parent.as_ref()
+        })
     }
 
-    /// Calls `take` for the task's role and its parents, then for the play's roles, last first, until it breaks.
+    /// Calls `take` for the task's role and its parents, then for the play's roles, last first,
+    /// until it breaks.
     fn each_role(&self, take: &mut dyn FnMut(&RoleInstance) -> ControlFlow<()>) -> ControlFlow<()> {
         self.roles().try_for_each(|role| take(role))?;
-        self.play.iter().try_for_each(|play| read(&play.roles).iter().rev().try_for_each(|role| take(role)))
+        self.play
+            .iter()
+            .try_for_each(|play| read(&play.roles).iter().rev().try_for_each(|role| take(role)))
     }
 
     /// Passes to `take` the value from each level that defines `name`, highest precedence first,
     /// until it breaks.
     fn levels(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
         self.set_for_task(name, take)?;
-        self.hidden_by(name, UncertainVariables::may_be_set, take, |take| self.below_set(name, take))?;
+        self.hidden_by(name, UncertainVariables::may_be_set, take, |take| {
+            self.below_set(name, take)
+        })?;
         self.below_set(name, take)
     }
 
-    /// Passes to `take` the values of `name` in the precedence levels below `register` and `set_fact`, highest first.
+    /// Passes to `take` the values of `name` in the precedence levels below `register` and
+    /// `set_fact`, highest first.
     fn below_set(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
         let below = |take: &mut Take<'_>| {
             self.included(name, take)?;
@@ -186,8 +208,8 @@ impl Levels {
         below(take)
     }
 
-    /// In a plan, passes an unknown value to `take` if the levels `below` define `name` and a task that may run would override it. `whence`
-    /// looks up such a task.
+    /// In a plan, passes an unknown value to `take` if the levels `below` define `name` and a task
+    /// that may run would override it. `whence` looks up such a task.
     fn hidden_by(
         &self,
         name: &str,
@@ -211,8 +233,8 @@ impl Levels {
         })
     }
 
-    /// Passes to `take` the values of `name` in precedence levels 22 to 19: extra variables, loop variables, include and role parameters,
-    /// `set_fact` and `register`.
+    /// Passes to `take` the values of `name` in precedence levels 22 to 19: extra variables, loop
+    /// variables, include and role parameters, `set_fact` and `register`.
     fn set_for_task(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
         if let Some(found) = self.fleet.extra.get(name) {
             take(found.clone())?;
@@ -233,7 +255,8 @@ impl Levels {
             each([&role.params], name, take)?;
         }
         if let Some(host) = &self.host {
-            if let Some(to_come) = self.pending.as_ref().and_then(|pending| pending.variable(name)) {
+            if let Some(to_come) = self.pending.as_ref().and_then(|pending| pending.variable(name))
+            {
                 take(to_come)?;
             }
             if let Some(value) = read(&host.set).get(name) {
@@ -243,7 +266,8 @@ impl Levels {
         ControlFlow::Continue(())
     }
 
-    /// Passes to `take` the values of `name` in precedence levels 18 to 15: `include_vars`, then the `vars` of tasks, blocks and roles.
+    /// Passes to `take` the values of `name` in precedence levels 18 to 15: `include_vars`, then
+    /// the `vars` of tasks, blocks and roles.
     fn included(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
         if let Some(host) = &self.host
             && let Some(node) = read(&host.included).get(name)
@@ -257,13 +281,17 @@ impl Levels {
         self.each_role(&mut |role| {
             found(role.vars.get(name), take)?;
             match std::mem::take(&mut own) {
-                true => read(&role.dependencies).iter().rev().try_for_each(|role| found(role.vars.get(name), take)),
+                true => read(&role.dependencies)
+                    .iter()
+                    .rev()
+                    .try_for_each(|role| found(role.vars.get(name), take)),
                 false => ControlFlow::Continue(()),
             }
         })
     }
 
-    /// Passes to `take` the values of `name` in precedence levels 14 to 12: the play's `vars_files`, `vars_prompt` and `vars`.
+    /// Passes to `take` the values of `name` in precedence levels 14 to 12: the play's
+    /// `vars_files`, `vars_prompt` and `vars`.
     fn set_by_play(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
         let Some(play) = &self.play else { return ControlFlow::Continue(()) };
         let files = read(&play.files);
@@ -275,8 +303,8 @@ impl Levels {
         each([&play.vars], name, take)
     }
 
-    /// Passes to `take` the values of `name` in precedence levels 11 to 2: facts, inventory, role defaults. With `as_told`, facts come
-    /// last.
+    /// Passes to `take` the values of `name` in precedence levels 11 to 2: facts, inventory, role
+    /// defaults. With `as_told`, facts come last.
     fn visit_host_and_defaults(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
         if !self.as_told {
             self.visit_facts(name, take)?;
@@ -290,7 +318,8 @@ impl Levels {
         if self.as_told { self.visit_facts(name, take) } else { ControlFlow::Continue(()) }
     }
 
-    /// Passes to `take` the host's fact of this name (precedence level 11), after an unknown value if a pending step may report it.
+    /// Passes to `take` the host's fact of this name (precedence level 11), after an unknown value
+    /// if a pending step may report it.
     fn visit_facts(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
         let Some(host) = &self.host else { return ControlFlow::Continue(()) };
         if let Some(to_come) = self.pending.as_ref().and_then(|pending| pending.fact(name)) {
@@ -334,7 +363,11 @@ fn first(search: impl FnOnce(&mut Take<'_>) -> ControlFlow<()>) -> Option<Bindin
 }
 
 /// Passes to `take` the value of `name` in each of the variable lists that defines it.
-fn each<'a>(vars: impl IntoIterator<Item = &'a crate::playbook::Vars>, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
+fn each<'a>(
+    vars: impl IntoIterator<Item = &'a crate::playbook::Vars>,
+    name: &str,
+    take: &mut Take<'_>,
+) -> ControlFlow<()> {
     vars.into_iter().try_for_each(|vars| found(last(vars, name), take))
 }
 
@@ -357,7 +390,8 @@ impl Scope for Levels {
         let mut names: Vec<String> = magic::NAMES.iter().map(|n| n.to_string()).collect();
         names.extend(self.fleet.extra.keys().cloned());
         names.extend(self.locals.keys().map(Value::to_string));
-        let mut vars = |vars: &crate::playbook::Vars| names.extend(vars.iter().map(|(k, _)| k.clone()));
+        let mut vars =
+            |vars: &crate::playbook::Vars| names.extend(vars.iter().map(|(k, _)| k.clone()));
         if let Some(context) = &self.context {
             context.params.iter().chain(&context.vars).for_each(|v| vars(v));
         }
@@ -374,7 +408,9 @@ impl Scope for Levels {
             names.extend(read(&host.set).keys().map(Value::to_string));
             names.extend(read(&host.included).keys().cloned());
             if !self.fleet.options.hides_facts {
-                names.extend(host.by_name().keys().map(Value::to_string).filter(|name| facts::counts(name)));
+                names.extend(
+                    host.by_name().keys().map(Value::to_string).filter(|name| facts::counts(name)),
+                );
             }
             names.extend(self.fleet.layers(host).iter().flat_map(|l| l.keys().cloned()));
         }
@@ -406,7 +442,11 @@ impl Scope for Levels {
 
     fn age(&self, name: &str) -> Option<u64> {
         // A cached rendering would hide from the plan that the variable was read.
-        let is_tracked = self.fleet.prediction.as_ref().is_some_and(|prediction| prediction.is_dependent_variable(name));
+        let is_tracked = self
+            .fleet
+            .prediction
+            .as_ref()
+            .is_some_and(|prediction| prediction.is_dependent_variable(name));
         (!is_tracked).then(|| self.fleet.age(name))
     }
 
@@ -437,7 +477,12 @@ impl Scope for Levels {
         }
         let roles: Vec<_> = self.roles().collect();
         let dirs = self.context.as_ref().map(|c| c.dirs.as_slice()).unwrap_or_default();
-        search::folders(kind, roles.iter().map(|r| r.role.path.as_path()), dirs, self.play.as_ref().map(|p| p.dir.as_path()))
+        search::folders(
+            kind,
+            roles.iter().map(|r| r.role.path.as_path()),
+            dirs,
+            self.play.as_ref().map(|p| p.dir.as_path()),
+        )
     }
 }
 
@@ -446,7 +491,8 @@ pub(super) struct AllHosts(pub(super) Arc<Fleet>);
 
 impl Scopes for AllHosts {
     fn scope(&self, name: &str) -> Option<Arc<dyn Scope>> {
-        let known = read(&self.0.inventory).hosts.contains_key(name) || matches!(name, "localhost" | "127.0.0.1" | "::1");
+        let known = read(&self.0.inventory).hosts.contains_key(name)
+            || matches!(name, "localhost" | "127.0.0.1" | "::1");
         known.then(|| HostScope::of_host(&self.0, name).shared())
     }
     fn names(&self) -> Vec<String> {

@@ -43,14 +43,18 @@ impl TaskResults {
     /// The results of the items so far, as a loop registers them.
     fn loop_result(&self) -> Option<Value> {
         let items = self.items.as_ref()?;
-        let so_far = || Value::map([("results", Value::list(lock(items).iter().chain(&self.latest).cloned()))]);
+        let so_far = || {
+            Value::map([("results", Value::list(lock(items).iter().chain(&self.latest).cloned()))])
+        };
         Some(self.whole.clone().unwrap_or_else(so_far))
     }
 }
 
 /// Adds empty `warnings` and `deprecations` lists to a result that lacks them.
 fn with_warnings(result: Value) -> Value {
-    let Some(map) = result.as_map().filter(|_| !matches!(result, Value::Secret(_))) else { return result };
+    let Some(map) = result.as_map().filter(|_| !matches!(result, Value::Secret(_))) else {
+        return result;
+    };
     let mut map = map.clone();
     for name in ["warnings", "deprecations"] {
         map.entry(name.into()).or_insert_with(|| Value::list([]));

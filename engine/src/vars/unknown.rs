@@ -60,10 +60,16 @@ impl UncertainVariables {
         self.included.get(name)
     }
 
-    /// Returns the clause (`which … may set`) that explains why an otherwise undefined variable may exist, or `None` if nothing may set it.
+    /// Returns the clause (`which … may set`) that explains why an otherwise undefined variable may
+    /// exist, or `None` if nothing may set it.
     pub(super) fn whence(&self, name: &str) -> Option<&String> {
-        let fact = || self.facts.as_ref().filter(|_| name.starts_with("ansible_") && facts::counts(name));
-        let named = self.set.get(name).or_else(|| self.included.get(name)).or_else(|| self.defaults.get(name));
+        let fact =
+            || self.facts.as_ref().filter(|_| name.starts_with("ansible_") && facts::counts(name));
+        let named = self
+            .set
+            .get(name)
+            .or_else(|| self.included.get(name))
+            .or_else(|| self.defaults.get(name));
         named.or_else(fact).or(self.any.as_ref())
     }
 

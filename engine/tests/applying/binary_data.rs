@@ -33,7 +33,11 @@ fn binary_data_and_big_integers_survive_a_saved_plan() {
     project.run(0, "plan --out plan.json");
     project.run(0, "apply --yes plan.json");
     for source in ["base64", "lookup", "template", "slurp", "stdout", "stdin", "environment"] {
-        assert_eq!(std::fs::read(project.path(&format!("from-{source}"))).unwrap(), KEY, "{source}");
+        assert_eq!(
+            std::fs::read(project.path(&format!("from-{source}"))).unwrap(),
+            KEY,
+            "{source}"
+        );
     }
     assert_eq!(project.lines("private-use"), ["\u{10ffe9}"]);
     assert_eq!(project.lines("number"), ["19 [57979967505738932729324]"]);

@@ -33,10 +33,14 @@ fn engine(args: &[&str]) -> String {
     std::fs::write(folder.path().join("site.yaml"), SITE).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
     command.args(args).args(["-i", "hosts"]).current_dir(folder.path()).env_clear();
-    command.env("PATH", std::env::var_os("PATH").unwrap()).env("HOME", folder.path()).env("XDG_STATE_HOME", folder.path().join(".state"));
+    command
+        .env("PATH", std::env::var_os("PATH").unwrap())
+        .env("HOME", folder.path())
+        .env("XDG_STATE_HOME", folder.path().join(".state"));
     let output = command.output().unwrap();
     let said = [output.stdout, output.stderr].concat();
-    let said = owned_by("root", &String::from_utf8_lossy(&said)).replace(&folder.path().display().to_string(), "[folder]");
+    let said = owned_by("root", &String::from_utf8_lossy(&said))
+        .replace(&folder.path().display().to_string(), "[folder]");
     regex::Regex::new(r"\b\d+\.\ds").unwrap().replace_all(&said, "[time]").into_owned()
 }
 

@@ -36,7 +36,11 @@ fn run(settings: &[(&str, &str)], args: &[&str]) -> String {
     std::fs::write(folder.path().join("site.yml"), SITE).unwrap();
     std::fs::write(folder.path().join("more.yml"), "- debug: {msg: more}\n").unwrap();
     let mut command = Command::new(program);
-    command.args(["-i", "localhost,", "-c", "local", "site.yml"]).args(args).current_dir(folder.path()).env_clear();
+    command
+        .args(["-i", "localhost,", "-c", "local", "site.yml"])
+        .args(args)
+        .current_dir(folder.path())
+        .env_clear();
     command
         .env("PATH", std::env::var_os("PATH").unwrap())
         .env("HOME", folder.path())
@@ -44,8 +48,14 @@ fn run(settings: &[(&str, &str)], args: &[&str]) -> String {
         .envs(settings.iter().copied());
     let output = command.output().unwrap();
     let log = std::fs::read_to_string(folder.path().join("log")).unwrap_or_default();
-    let log = log.lines().map(|line| line.split_once("n=ansible ").map_or(line, |(_, rest)| rest)).collect::<Vec<_>>().join("\n");
-    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).replace(&folder.path().display().to_string(), "[folder]");
+    let log = log
+        .lines()
+        .map(|line| line.split_once("n=ansible ").map_or(line, |(_, rest)| rest))
+        .collect::<Vec<_>>()
+        .join("\n");
+    let text = |bytes: &[u8]| {
+        String::from_utf8_lossy(bytes).replace(&folder.path().display().to_string(), "[folder]")
+    };
     let (said, errors, log) = (text(&output.stdout), text(&output.stderr), text(log.as_bytes()));
     format!("{said}-- stderr\n{errors}-- log\n{log}\n-- exit {}", output.status.code().unwrap())
 }
@@ -57,13 +67,21 @@ fn as_users_know_it() {
 
 #[test]
 fn little_is_shown_where_little_is_wanted() {
-    let less = [("ANSIBLE_DISPLAY_OK_HOSTS", "no"), ("ANSIBLE_DISPLAY_SKIPPED_HOSTS", "no"), ("ANSIBLE_DISPLAY_FAILED_STDERR", "yes")];
+    let less = [
+        ("ANSIBLE_DISPLAY_OK_HOSTS", "no"),
+        ("ANSIBLE_DISPLAY_SKIPPED_HOSTS", "no"),
+        ("ANSIBLE_DISPLAY_FAILED_STDERR", "yes"),
+    ];
     insta::assert_snapshot!(run(&less, &[]));
 }
 
 #[test]
 fn results_in_yaml_with_a_log() {
-    let settings = [("ANSIBLE_CALLBACK_RESULT_FORMAT", "yaml"), ("ANSIBLE_LOG_PATH", "log"), ("ANSIBLE_CHECK_MODE_MARKERS", "1")];
+    let settings = [
+        ("ANSIBLE_CALLBACK_RESULT_FORMAT", "yaml"),
+        ("ANSIBLE_LOG_PATH", "log"),
+        ("ANSIBLE_CHECK_MODE_MARKERS", "1"),
+    ];
     insta::assert_snapshot!(run(&settings, &["--check"]));
 }
 
@@ -76,10 +94,15 @@ fn settings_are_told_as_ansible_config_does() {
     std::fs::write(folder.path().join("ansible.cfg"), text).unwrap();
     let run = |args: &[&str]| {
         let mut command = Command::new(&program);
-        command.args(args).current_dir(folder.path()).env_clear().env("HOME", folder.path()).env("ANSIBLE_TIMEOUT", "33");
+        command
+            .args(args)
+            .current_dir(folder.path())
+            .env_clear()
+            .env("HOME", folder.path())
+            .env("ANSIBLE_TIMEOUT", "33");
         let output = command.output().unwrap();
-        let said =
-            String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).replace(&folder.path().display().to_string(), "[folder]");
+        let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat())
+            .replace(&folder.path().display().to_string(), "[folder]");
         format!("{said}exit {}", output.status.code().unwrap())
     };
     insta::assert_snapshot!(run(&["dump", "--only-changed"]), @r"
@@ -94,11 +117,14 @@ fn settings_are_told_as_ansible_config_does() {
     ");
     assert_eq!(run(&["view"]), format!("{text}exit 0"));
     // The output of `init` is a valid configuration that changes no setting.
-    std::fs::write(folder.path().join("all.cfg"), run(&["init"]).trim_end_matches("exit 0")).unwrap();
+    std::fs::write(folder.path().join("all.cfg"), run(&["init"]).trim_end_matches("exit 0"))
+        .unwrap();
     assert_eq!(run(&["validate", "-c", "all.cfg"]), "exit 0");
     std::fs::write(folder.path().join("wrong.cfg"), "[defaults]\nforkz = 20\n").unwrap();
     assert!(
-        run(&["validate", "-c", "wrong.cfg"]).starts_with("[ERROR]: Found unknown configuration setting 'forkz' in section 'defaults'")
+        run(&["validate", "-c", "wrong.cfg"]).starts_with(
+            "[ERROR]: Found unknown configuration setting 'forkz' in section 'defaults'"
+        )
     );
 }
 
@@ -113,21 +139,37 @@ fn events_are_there_for_who_starts_it_by_ansible_runner() {
                       \x20     ignore_errors: true\n      no_log: true\n    - set_stats: {data: {built: 7}}\n";
     std::fs::write(folder.path().join("site.yml"), site).unwrap();
     let mut command = Command::new(program);
-    command.args(["-i", "here,", "-c", "local", "site.yml"]).current_dir(folder.path()).env_clear().env("HOME", folder.path());
-    command.env("PATH", std::env::var_os("PATH").unwrap()).env("ANSIBLE_STDOUT_CALLBACK", "awx_display");
+    command
+        .args(["-i", "here,", "-c", "local", "site.yml"])
+        .current_dir(folder.path())
+        .env_clear()
+        .env("HOME", folder.path());
+    command
+        .env("PATH", std::env::var_os("PATH").unwrap())
+        .env("ANSIBLE_STDOUT_CALLBACK", "awx_display");
     command.env("AWX_ISOLATED_DATA_DIR", folder.path().join("artifacts"));
     let output = String::from_utf8(command.output().unwrap().stdout).unwrap();
     let marks = regex::Regex::new(r"\x1b\[K((?:[A-Za-z0-9+/=]+\x1b\[\d+D)+)\x1b\[K").unwrap();
     let back = regex::Regex::new(r"\x1b\[\d+D").unwrap();
     let mut told = String::new();
     for mark in marks.captures_iter(&output) {
-        let data = base64::Engine::decode(&base64::engine::general_purpose::STANDARD, &*back.replace_all(&mark[1], "")).unwrap();
+        let data = base64::Engine::decode(
+            &base64::engine::general_purpose::STANDARD,
+            &*back.replace_all(&mark[1], ""),
+        )
+        .unwrap();
         let data: serde_json::Value = serde_json::from_slice(&data).unwrap();
         let Some(uuid) = data["uuid"].as_str() else { continue };
-        let event = std::fs::read(folder.path().join(format!("artifacts/job_events/{uuid}-partial.json"))).unwrap();
+        let event =
+            std::fs::read(folder.path().join(format!("artifacts/job_events/{uuid}-partial.json")))
+                .unwrap();
         let event: serde_json::Value = serde_json::from_slice(&event).unwrap();
         let data = &event["event_data"];
-        let result = if data["res"]["censored"].is_null() { &data["res"]["msg"] } else { &data["res"]["censored"] };
+        let result = if data["res"]["censored"].is_null() {
+            &data["res"]["msg"]
+        } else {
+            &data["res"]["censored"]
+        };
         told += &format!("{} {} {} {}\n", event["event"], data["task"], data["host"], result);
         if event["event"] == "playbook_on_stats" {
             told += &format!("{} {}\n", data["ok"], data["artifact_data"]);

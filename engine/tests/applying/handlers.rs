@@ -24,7 +24,11 @@ const SITE: &str = r#"
 fn site() -> tempfile::TempDir {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("site.yaml"), SITE).unwrap();
-    std::fs::write(folder.path().join("hosts"), "web ansible_connection=local\nother ansible_connection=local\n").unwrap();
+    std::fs::write(
+        folder.path().join("hosts"),
+        "web ansible_connection=local\nother ansible_connection=local\n",
+    )
+    .unwrap();
     folder
 }
 
@@ -32,7 +36,10 @@ fn engine(folder: &Path, args: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
     // Use a separate home directory to isolate the test from this machine's configuration.
     command.args(args).args(["-i", "hosts", "-l", "web"]).current_dir(folder).env_clear();
-    command.env("PATH", std::env::var_os("PATH").unwrap()).env("HOME", folder.join("home")).env("XDG_STATE_HOME", folder.join("state"));
+    command
+        .env("PATH", std::env::var_os("PATH").unwrap())
+        .env("HOME", folder.join("home"))
+        .env("XDG_STATE_HOME", folder.join("state"));
     command
 }
 
@@ -52,7 +59,10 @@ fn a_handler_survives_a_failing_task() {
     run(folder, &["apply", "-e", "words=one", "-e", "then=false"]);
     assert_eq!(log(folder), "", "the failure came before the handlers");
     let plan = run(folder, &["plan", "-e", "words=one", "-e", "then=true"]);
-    assert!(plan.contains("echo reloaded >> ") && plan.contains("was notified by an earlier run"), "{plan}");
+    assert!(
+        plan.contains("echo reloaded >> ") && plan.contains("was notified by an earlier run"),
+        "{plan}"
+    );
     let other = Command::new(env!("CARGO_BIN_EXE_engine"))
         .args(["plan", "-i", "hosts", "-l", "other", "-e", "words=one", "-e", "then=true"])
         .env("XDG_STATE_HOME", folder.join("state"))
@@ -75,7 +85,8 @@ fn a_handler_survives_a_killed_run() {
     let folder = site();
     let folder = folder.path();
     let args = ["apply", "-e", "words=one", "-e", "then='sleep 60'"];
-    let mut run_to_kill = engine(folder, &args).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+    let mut run_to_kill =
+        engine(folder, &args).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
     for _ in 0..600 {
         if folder.join("settings").exists() {
             break;
@@ -95,8 +106,9 @@ fn hosts_pause_for_handlers_only_where_one_may_have_been_notified() {
     let folder = site();
     let folder = folder.path();
     let play = |before: &str| {
-        let text =
-            SITE.replace("gather_facts: false", "gather_facts: true").replace("  tasks:", &format!("  pre_tasks: [{before}]\n  tasks:"));
+        let text = SITE
+            .replace("gather_facts: false", "gather_facts: true")
+            .replace("  tasks:", &format!("  pre_tasks: [{before}]\n  tasks:"));
         std::fs::write(folder.join("site.yaml"), text).unwrap();
         run(folder, &["graph"]).matches("run notified handlers\"]").count()
     };

@@ -58,15 +58,22 @@ impl Site {
         let home: &Path = self.0.path();
         let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
         command.args(args).args(["-i", "hosts"]).current_dir(home).env_clear().env("USER", "me");
-        command.env("PATH", std::env::var_os("PATH").unwrap()).env("HOME", home).env("XDG_STATE_HOME", home.join("state"));
+        command
+            .env("PATH", std::env::var_os("PATH").unwrap())
+            .env("HOME", home)
+            .env("XDG_STATE_HOME", home.join("state"));
         let output = command.output().unwrap();
-        let said = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
+        let said = String::from_utf8_lossy(&output.stdout).into_owned()
+            + &String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(code), "{args:?}: {said}");
         said
     }
 
     fn apply(&self, words: &str) -> String {
-        self.engine(0, &["apply", "--yes", "-e", &format!("words={words}"), "-e", "password=c4nary-4711"])
+        self.engine(
+            0,
+            &["apply", "--yes", "-e", &format!("words={words}"), "-e", "password=c4nary-4711"],
+        )
     }
 }
 
@@ -74,7 +81,11 @@ impl Site {
 fn what_differs_from_what_was_declared_is_told() {
     let site = Site::new();
     let said = site.engine(0, &["drift"]);
-    assert!(said.contains("nothing is known of web: nothing was applied there") && said.contains("Drift: not known of 1 host."), "{said}");
+    assert!(
+        said.contains("nothing is known of web: nothing was applied there")
+            && said.contains("Drift: not known of 1 host."),
+        "{said}"
+    );
     site.engine(2, &["plan", "--detailed-exitcode", "-e", "words=x", "-e", "password=c4nary-4711"]);
     assert_eq!(site.ledger(), "", "a plan writes nothing down");
     site.apply("one");
@@ -114,22 +125,36 @@ fn what_differs_from_what_was_declared_is_told() {
     assert!(site.engine(0, &["drift", "--project", "another"]).contains("Drift: not known"));
     let json = site.engine(2, &["drift", "--format", "json"]);
     let json: serde_json::Value = serde_json::from_str(&json).unwrap();
-    let changes: usize =
-        json["plays"][0]["tasks"].as_array().unwrap().iter().map(|t| t["hosts"]["web"]["changes"].as_array().unwrap().len()).sum();
+    let changes: usize = json["plays"][0]["tasks"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|t| t["hosts"]["web"]["changes"].as_array().unwrap().len())
+        .sum();
     assert_eq!(changes, 4, "{json}");
 
     site.apply("one");
     assert!(site.engine(0, &["drift"]).contains("Drift: none"), "mended");
 
     let archive = site.path("a.tar");
-    assert!(std::process::Command::new("tar").arg("-cf").arg(&archive).args(["-C", "/etc", "hostname"]).status().unwrap().success());
-    let tasks =
-        "    - unarchive: {src: a.tar, dest: \"{{ root }}\"}\n    - lineinfile: {path: \"{{ root }}/hostname\", line: more}\n  handlers:";
+    assert!(
+        std::process::Command::new("tar")
+            .arg("-cf")
+            .arg(&archive)
+            .args(["-C", "/etc", "hostname"])
+            .status()
+            .unwrap()
+            .success()
+    );
+    let tasks = "    - unarchive: {src: a.tar, dest: \"{{ root }}\"}\n    - lineinfile: {path: \"{{ root }}/hostname\", line: more}\n  handlers:";
     site.write("site.yaml", &SITE.replace("  handlers:", tasks));
     site.engine(0, &["apply", "--yes", "-e", "words=one", "-e", "password=x"]);
     std::fs::remove_file(site.path("root/hostname")).unwrap();
     let said = site.engine(2, &["drift"]);
-    assert!(said.contains(&format!("+ file {}", site.path("root/hostname").display())), "an unpacked and edited file is missing:\n{said}");
+    assert!(
+        said.contains(&format!("+ file {}", site.path("root/hostname").display())),
+        "an unpacked and edited file is missing:\n{said}"
+    );
 }
 
 #[test]
@@ -137,15 +162,25 @@ fn runs_are_remembered() {
     let site = Site::new();
     assert!(site.engine(0, &["history"]).contains("nothing was applied"));
     site.apply("one");
-    site.engine(0, &["apply", "--yes", "-e", "words=two", "-e", "password=c4nary-4711", "--limit", "web"]);
+    site.engine(
+        0,
+        &["apply", "--yes", "-e", "words=two", "-e", "password=c4nary-4711", "--limit", "web"],
+    );
     let before = site.ledger();
-    site.engine(0, &["apply", "--yes", "-e", "words=two", "-e", "password=c4nary-4711", "--limit", "web"]);
+    site.engine(
+        0,
+        &["apply", "--yes", "-e", "words=two", "-e", "password=c4nary-4711", "--limit", "web"],
+    );
     assert_eq!(site.ledger(), before, "nothing changed");
     site.write("root/conf/main", "");
     site.engine(3, &["apply", "--yes", "-e", "password=x", "--project", "shop"]);
-    let json: serde_json::Value = serde_json::from_str(&site.engine(0, &["history", "--json"])).unwrap();
+    let json: serde_json::Value =
+        serde_json::from_str(&site.engine(0, &["history", "--json"])).unwrap();
     let runs = json["web"].as_array().unwrap();
-    let told: Vec<_> = runs.iter().map(|run| (run["changed"].as_u64().unwrap() > 0, run["complete"].as_bool().unwrap())).collect();
+    let told: Vec<_> = runs
+        .iter()
+        .map(|run| (run["changed"].as_u64().unwrap() > 0, run["complete"].as_bool().unwrap()))
+        .collect();
     assert_eq!(told, [(true, true), (true, false), (false, false)], "{json}");
     assert_eq!(runs[2]["project"], "shop");
     let own = format!("{}/site.yaml", site.0.path().file_name().unwrap().to_str().unwrap());
@@ -162,9 +197,18 @@ fn a_file_that_holds_a_secret_is_never_shown() {
     site.write("line.yaml", line);
     let args = ["line.yaml", "--sensitive", "password", "-e", "password=c4nary-4711"];
     let plan = site.engine(0, &[&["plan"], &args[..]].concat());
-    assert!(plan.contains("root/conf") && plan.contains("(sensitive)") && !plan.contains("c4nary"), "the old one is secret too: {plan}");
+    assert!(
+        plan.contains("root/conf") && plan.contains("(sensitive)") && !plan.contains("c4nary"),
+        "the old one is secret too: {plan}"
+    );
     site.engine(0, &[&["apply", "--yes"], &args[..]].concat());
-    site.write("other.yaml", &line.replace("^password", "^name").replace("password = {{ password }}", "name = y"));
+    site.write(
+        "other.yaml",
+        &line.replace("^password", "^name").replace("password = {{ password }}", "name = y"),
+    );
     let plan = site.engine(0, &["plan", "other.yaml"]);
-    assert!(plan.contains("root/conf") && !plan.contains("c4nary"), "lines around a change are part of it: {plan}");
+    assert!(
+        plan.contains("root/conf") && !plan.contains("c4nary"),
+        "lines around a change are part of it: {plan}"
+    );
 }

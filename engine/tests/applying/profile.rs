@@ -7,7 +7,11 @@ use std::process::Command;
 
 fn engine(folder: &Path, args: &[&str]) -> String {
     let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-    command.args(args).args(["-i", "hosts", "site.yaml"]).current_dir(folder).env("XDG_STATE_HOME", folder.join("state"));
+    command
+        .args(args)
+        .args(["-i", "hosts", "site.yaml"])
+        .current_dir(folder)
+        .env("XDG_STATE_HOME", folder.join("state"));
     let output = command.output().unwrap();
     assert!(output.status.success(), "{output:?}");
     String::from_utf8_lossy(&output.stderr).into_owned()
@@ -22,7 +26,8 @@ fn time_is_told_as_text_and_as_a_trace() {
     std::fs::write(folder.join("site.yaml"), site).unwrap();
 
     let said = engine(folder, &["apply", "--yes", "--profile"]);
-    let (_, profile) = said.split_once("profile: ").unwrap_or_else(|| panic!("no profile in {said}"));
+    let (_, profile) =
+        said.split_once("profile: ").unwrap_or_else(|| panic!("no profile in {said}"));
     let longest = profile.lines().skip_while(|line| !line.contains("longest")).nth(1).unwrap();
     assert!(longest.contains("Rest") && longest.contains("site.yaml:4"), "{profile}");
     assert!(profile.lines().any(|line| line.ends_with("web  connect")), "{profile}");
@@ -31,7 +36,17 @@ fn time_is_told_as_text_and_as_a_trace() {
     assert!(!said.contains("profile: "), "{said}");
     let trace = std::fs::read(folder.join("trace.json")).unwrap();
     let trace: serde_json::Value = serde_json::from_slice(&trace).unwrap();
-    let names: Vec<_> = trace["traceEvents"].as_array().unwrap().iter().map(|event| event["name"].as_str().unwrap()).collect();
-    assert!(["read", "Rest", "Done", "connect", "start the agent"].iter().all(|name| names.contains(name)), "{names:?}");
+    let names: Vec<_> = trace["traceEvents"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|event| event["name"].as_str().unwrap())
+        .collect();
+    assert!(
+        ["read", "Rest", "Done", "connect", "start the agent"]
+            .iter()
+            .all(|name| names.contains(name)),
+        "{names:?}"
+    );
     assert!(!engine(folder, &["plan"]).contains("profile"), "nobody asked");
 }

@@ -25,7 +25,11 @@ impl Site {
     fn new() -> Site {
         let site = Site(tempfile::tempdir().unwrap());
         std::fs::create_dir(site.path("made")).unwrap();
-        std::fs::write(site.path("hosts"), format!("web ansible_connection=local folder={}\n", site.path("made").display())).unwrap();
+        std::fs::write(
+            site.path("hosts"),
+            format!("web ansible_connection=local folder={}\n", site.path("made").display()),
+        )
+        .unwrap();
         site
     }
 
@@ -36,7 +40,11 @@ impl Site {
     /// Creates a fake Git clone. An empty `address` means that it has no remote.
     fn clone(&self, folder: &str, address: &str, site: &str) {
         std::fs::create_dir_all(self.path(folder).join(".git")).unwrap();
-        let remote = if address.is_empty() { String::new() } else { format!("[remote \"origin\"]\n\turl = {address}\n") };
+        let remote = if address.is_empty() {
+            String::new()
+        } else {
+            format!("[remote \"origin\"]\n\turl = {address}\n")
+        };
         std::fs::write(self.path(folder).join(".git/config"), remote).unwrap();
         std::fs::write(self.path(folder).join("site.yaml"), site).unwrap();
     }
@@ -45,15 +53,21 @@ impl Site {
         let home: &Path = self.0.path();
         let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
         command.args(args).args(["-i", "hosts"]).current_dir(home).env_clear().env("USER", "me");
-        command.env("PATH", std::env::var_os("PATH").unwrap()).env("HOME", home).env("XDG_STATE_HOME", home.join("state"));
+        command
+            .env("PATH", std::env::var_os("PATH").unwrap())
+            .env("HOME", home)
+            .env("XDG_STATE_HOME", home.join("state"));
         let output = command.output().unwrap();
-        let said = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
+        let said = String::from_utf8_lossy(&output.stdout).into_owned()
+            + &String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(code), "{args:?}: {said}");
         said
     }
 
     fn made(&self) -> Vec<String> {
-        let entries = std::fs::read_dir(self.path("made")).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
+        let entries = std::fs::read_dir(self.path("made"))
+            .unwrap()
+            .map(|entry| entry.unwrap().file_name().into_string().unwrap());
         let mut names: Vec<String> = entries.collect();
         names.sort();
         names
@@ -65,13 +79,17 @@ impl Site {
 #[test]
 fn released_ledgers_are_taken_over() {
     let site = Site::new();
-    let ledger = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/ledger.json")).unwrap();
+    let ledger = std::fs::read_to_string(
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/ledger.json"),
+    )
+    .unwrap();
     let ledger = ledger.replace("[site]", &site.0.path().display().to_string());
     let parsed: serde_json::Value = serde_json::from_str(&ledger).unwrap();
     for resource in parsed["tasks"].as_array().unwrap().iter().map(|task| &task["resources"][0]) {
         let name = resource["name"].as_str().unwrap();
         std::fs::write(name, "x\n").unwrap();
-        let (seconds, nanos) = resource["mark"].as_str().unwrap().split_once(' ').unwrap().1.split_once('.').unwrap();
+        let (seconds, nanos) =
+            resource["mark"].as_str().unwrap().split_once(' ').unwrap().1.split_once('.').unwrap();
         let time = UNIX_EPOCH + Duration::new(seconds.parse().unwrap(), nanos.parse().unwrap());
         std::fs::File::options().append(true).open(name).unwrap().set_modified(time).unwrap();
     }
@@ -79,25 +97,39 @@ fn released_ledgers_are_taken_over() {
     std::fs::write(site.path("state/engine/ledger.json"), ledger).unwrap();
 
     // A project with the same directory name but different resources takes over nothing.
-    site.clone("other/shop", "https://example.org/others/shop", &SITE.replace("/settings", "/theirs").replace("/page", "/theirs-too"));
+    site.clone(
+        "other/shop",
+        "https://example.org/others/shop",
+        &SITE.replace("/settings", "/theirs").replace("/page", "/theirs-too"),
+    );
     assert!(site.engine(0, &["plan", "--prune", "other/shop/site.yaml"]).contains("2 to create."));
 
     site.clone("job-7", "git@example.org:team/shop.git", SITE);
     let said = site.engine(0, &["plan", "job-7/site.yaml"]);
-    assert!(said.contains("1 resource is no longer declared and stays: file ") && said.contains("/made/rights"), "{said}");
+    assert!(
+        said.contains("1 resource is no longer declared and stays: file ")
+            && said.contains("/made/rights"),
+        "{said}"
+    );
     let said = site.engine(0, &["plan", "--prune", "job-7/site.yaml"]);
     assert!(said.contains("/made/rights") && said.contains("1 to remove."), "{said}");
     site.engine(0, &["apply", "--yes", "--prune", "job-7/site.yaml"]);
     assert_eq!(site.made(), ["page", "settings"]);
     let ledger = std::fs::read_to_string(site.path("state/engine/ledger.json")).unwrap();
     let ledger: serde_json::Value = serde_json::from_str(&ledger).unwrap();
-    let projects: Vec<&str> = ledger["deployments"].as_array().unwrap().iter().map(|own| own["project"].as_str().unwrap()).collect();
+    let projects: Vec<&str> = ledger["deployments"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|own| own["project"].as_str().unwrap())
+        .collect();
     assert_eq!(projects, ["example.org/team/shop/site.yaml"]);
 }
 
 #[test]
 fn repositories_in_folders_of_one_name_leave_each_other_alone() {
-    for addresses in [["https://example.org/team/shop", "https://example.org/team/mail"], ["", ""]] {
+    for addresses in [["https://example.org/team/shop", "https://example.org/team/mail"], ["", ""]]
+    {
         let site = Site::new();
         let mail = SITE.replace("/settings", "/mail").replace("/page", "/more-mail");
         site.clone("shop/src", addresses[0], SITE);
@@ -118,7 +150,10 @@ fn hosts_are_told_of_new_names() {
     site.clone("job-2", "", &SITE[..page]);
     let said = site.engine(0, &["plan", "job-2/site.yaml"]);
     assert!(said.contains("engine project rename 'job-1/site.yaml' 'job-2/site.yaml'"), "{said}");
-    assert!(site.engine(0, &["project", "rename", "job-1/site.yaml", "job-2/site.yaml"]).contains("web: 2 tasks"));
+    assert!(
+        site.engine(0, &["project", "rename", "job-1/site.yaml", "job-2/site.yaml"])
+            .contains("web: 2 tasks")
+    );
     assert!(site.engine(0, &["plan", "job-2/site.yaml"]).contains("/made/page"));
     assert!(site.engine(0, &["project", "forget", "job-2/site.yaml"]).contains("forgotten"));
     let said = site.engine(1, &["project", "forget", "job-2/site.yaml"]);
@@ -136,11 +171,18 @@ fn applies_tell_of_other_names_and_of_what_stays() {
     let hosts = std::fs::read_to_string(site.path("hosts")).unwrap();
     std::fs::write(site.path("hosts"), hosts.replacen("web", "shop", 1)).unwrap();
     let said = site.engine(0, &["apply", "--yes", "job-1/site.yaml"]);
-    assert!(said.contains("shop was known as web until") && said.contains("is taken over"), "{said}");
+    assert!(
+        said.contains("shop was known as web until") && said.contains("is taken over"),
+        "{said}"
+    );
 
     site.clone("job-1", "", shorter);
     let said = site.engine(0, &["apply", "--yes", "job-1/site.yaml"]);
-    assert!(said.contains("1 resource is no longer declared and stays: file ") && !said.contains("was known as"), "{said}");
+    assert!(
+        said.contains("1 resource is no longer declared and stays: file ")
+            && !said.contains("was known as"),
+        "{said}"
+    );
 
     site.clone("job-2", "", shorter);
     let said = site.engine(0, &["apply", "--yes", "job-2/site.yaml"]);
@@ -153,7 +195,11 @@ fn message_after_ledger_queries(listener: &UnixListener, home: &Path) -> Option<
     let (mut controller, _) = listener.accept().unwrap();
     let mut agent = Command::new(env!("CARGO_BIN_EXE_engine"));
     agent.arg("agent").env("HOME", home).env("XDG_STATE_HOME", home.join("state"));
-    let mut agent = agent.stdin(Stdio::piped()).stdout(OwnedFd::from(controller.try_clone().unwrap())).spawn().unwrap();
+    let mut agent = agent
+        .stdin(Stdio::piped())
+        .stdout(OwnedFd::from(controller.try_clone().unwrap()))
+        .spawn()
+        .unwrap();
     let (mut input, mut behind) = (agent.stdin.take().unwrap(), None);
     let mut held = Vec::new();
     while let Ok(Some(message)) = messages::read_frame::<ToAgent>(&mut controller) {
@@ -183,7 +229,11 @@ fn an_apply_ends_in_one_round_trip_beside_other_projects() {
 
     let listener = UnixListener::bind(site.path("agent")).unwrap();
     let hosts = std::fs::read_to_string(site.path("hosts")).unwrap();
-    std::fs::write(site.path("hosts"), hosts.replace("=local", &format!("=socket ansible_host={}", site.path("agent").display()))).unwrap();
+    std::fs::write(
+        site.path("hosts"),
+        hosts.replace("=local", &format!("=socket ansible_host={}", site.path("agent").display())),
+    )
+    .unwrap();
     site.clone("shop", "https://example.org/team/shop", SITE);
     let home = site.0.path().to_owned();
     let relay = std::thread::spawn(move || message_after_ledger_queries(&listener, &home));

@@ -10,7 +10,12 @@ use std::process::Command;
 
 fn engine(folder: &Path, args: &[&str]) -> String {
     let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-    command.args(args).current_dir(folder).env_clear().env("HOME", "/dev/null").env("PATH", std::env::var_os("PATH").unwrap());
+    command
+        .args(args)
+        .current_dir(folder)
+        .env_clear()
+        .env("HOME", "/dev/null")
+        .env("PATH", std::env::var_os("PATH").unwrap());
     command.env("XDG_STATE_HOME", folder.join(".state"));
     let output = command.output().unwrap();
     assert!(output.status.success(), "{args:?}: {}", String::from_utf8_lossy(&output.stderr));
@@ -43,14 +48,25 @@ fn a_page_is_read_filtered_and_clicked() {
     write("plan.html", &engine(folder.path(), &["show", "plan.json", "--format", "html"]));
     browser.open(&folder.path().join("plan.html"));
 
-    let text = |of: &str| browser.run(&format!("return document.querySelector({of:?}).textContent"));
-    let count = |of: &str| browser.run(&format!("return [...document.querySelectorAll({of:?})].filter((e) => e.checkVisibility()).length"));
+    let text =
+        |of: &str| browser.run(&format!("return document.querySelector({of:?}).textContent"));
+    let count = |of: &str| {
+        browser.run(&format!("return [...document.querySelectorAll({of:?})].filter((e) => e.checkVisibility()).length"))
+    };
     assert_eq!(text("#summary"), "Plan: 30 hosts, 30 to create, 30 to change, 30 to run.");
     assert_eq!(text(".group h2"), "web[01:30]", "equal hosts stand together");
     assert_eq!(count(".row"), 3);
-    assert_eq!(browser.run("return document.title"), text("#summary"), "what a file holds does not run");
+    assert_eq!(
+        browser.run("return document.title"),
+        text("#summary"),
+        "what a file holds does not run"
+    );
     assert_eq!(count("img"), 0);
-    assert_eq!(browser.run("return performance.getEntriesByType('resource').length"), 0, "no request leaves the page");
+    assert_eq!(
+        browser.run("return performance.getEntriesByType('resource').length"),
+        0,
+        "no request leaves the page"
+    );
 
     // Inline diff, then side by side.
     assert_eq!(text("tr.minus td:last-child"), "-two");
@@ -93,10 +109,18 @@ fn a_page_is_read_filtered_and_clicked() {
         browser.phone(shade);
         // The page is notified by an event, which may arrive after the command's response.
         browser.until(&format!("return document.documentElement.dataset.shade === {shade:?}"));
-        assert_eq!(browser.run("return document.documentElement.scrollWidth <= innerWidth && innerWidth <= 400"), true);
+        assert_eq!(
+            browser.run(
+                "return document.documentElement.scrollWidth <= innerWidth && innerWidth <= 400"
+            ),
+            true
+        );
     }
 
-    engine(folder.path(), &["apply", "--yes", "-i", "hosts", "--limit", "web01", "--report", "done.html"]);
+    engine(
+        folder.path(),
+        &["apply", "--yes", "-i", "hosts", "--limit", "web01", "--report", "done.html"],
+    );
     browser.open(&folder.path().join("done.html"));
     assert_eq!(text("#summary"), "Applied: 1 host, 1 created, 1 changed, 1 run.");
     browser.click("[data-view=timeline]");
@@ -108,24 +132,37 @@ fn a_page_is_read_filtered_and_clicked() {
 /// Writes a plan and its report with `changes` changes on each of `hosts` hosts. Extends a minimal
 /// real plan, because a hand-made one would be rejected.
 fn write_large_report(folder: &Path, hosts: usize, changes: usize) {
-    std::fs::write(folder.join("site.yaml"), "- hosts: all\n  gather_facts: false\n  tasks: []\n").unwrap();
-    let mut plan: Value = serde_json::from_str(&engine(folder, &["plan", "-i", "a,", "--format", "json", "site.yaml"])).unwrap();
+    std::fs::write(folder.join("site.yaml"), "- hosts: all\n  gather_facts: false\n  tasks: []\n")
+        .unwrap();
+    let mut plan: Value = serde_json::from_str(&engine(
+        folder,
+        &["plan", "-i", "a,", "--format", "json", "site.yaml"],
+    ))
+    .unwrap();
     let names: Vec<String> = (0..hosts).map(|n| format!("host-{n:03}.example.org")).collect();
     let row = |host: usize, task: usize| {
         let diff = format!("@@ -1,2 +1,2 @@\n name {host}\n-value {task}\n+value {}\n", task + 1);
-        let fields =
-            json!([{"name": "content", "before": null, "after": null, "diff": diff}, {"name": "mode", "before": "0644", "after": "0600"}]);
+        let fields = json!([{"name": "content", "before": null, "after": null, "diff": diff}, {"name": "mode", "before": "0644", "after": "0600"}]);
         // Half of the changes are specific to the host.
-        let path = if task.is_multiple_of(2) { format!("/etc/app/{task}.conf") } else { format!("/etc/app/{host}/{task}.conf") };
+        let path = if task.is_multiple_of(2) {
+            format!("/etc/app/{task}.conf")
+        } else {
+            format!("/etc/app/{host}/{task}.conf")
+        };
         json!({"status": "ok", "changed": "yes", "changes": [{"action": "update", "kind": "file", "name": path, "fields": fields}]})
     };
     let task = |task: usize| {
-        let rows: serde_json::Map<String, Value> = names.iter().enumerate().map(|(host, name)| (name.clone(), row(host, task))).collect();
+        let rows: serde_json::Map<String, Value> =
+            names.iter().enumerate().map(|(host, name)| (name.clone(), row(host, task))).collect();
         json!({"name": format!("Task {task}"), "module": "template", "place": format!("site.yaml:{task}"), "hosts": rows})
     };
     plan["plays"] = json!([{"name": "all", "hosts": names, "tasks": (0..changes).map(task).collect::<Vec<_>>()}]);
     std::fs::write(folder.join("plan.json"), plan.to_string()).unwrap();
-    std::fs::write(folder.join("plan.html"), engine(folder, &["show", "plan.json", "--format", "html"])).unwrap();
+    std::fs::write(
+        folder.join("plan.html"),
+        engine(folder, &["show", "plan.json", "--format", "html"]),
+    )
+    .unwrap();
 }
 
 #[test]

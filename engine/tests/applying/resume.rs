@@ -32,21 +32,35 @@ impl Site {
     fn command(&self, args: &[&str]) -> Command {
         let home: &Path = self.0.path();
         let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-        command.args(args).current_dir(home).env_clear().env("PATH", std::env::var_os("PATH").unwrap());
-        command.env("HOME", home).env("XDG_STATE_HOME", home.join("state")).env("ANSIBLE_INVENTORY", "hosts").stdin(Stdio::null());
+        command
+            .args(args)
+            .current_dir(home)
+            .env_clear()
+            .env("PATH", std::env::var_os("PATH").unwrap());
+        command
+            .env("HOME", home)
+            .env("XDG_STATE_HOME", home.join("state"))
+            .env("ANSIBLE_INVENTORY", "hosts")
+            .stdin(Stdio::null());
         command
     }
 
     fn engine(&self, code: i32, args: &[&str]) -> String {
         let output = self.command(args).output().unwrap();
-        let said = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
+        let said = String::from_utf8_lossy(&output.stdout).into_owned()
+            + &String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(code), "{args:?}: {said}");
         said
     }
 
     /// Starts an apply and waits until it has created `file`.
     fn begin(&self, file: &str) -> Child {
-        let mut run = self.command(&["apply", "--yes"]).stderr(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap();
+        let mut run = self
+            .command(&["apply", "--yes"])
+            .stderr(Stdio::piped())
+            .stdout(Stdio::null())
+            .spawn()
+            .unwrap();
         let comes = (0..1000).any(|_| {
             std::thread::sleep(Duration::from_millis(10));
             self.path(file).exists()
@@ -60,7 +74,11 @@ impl Site {
 
     /// Lists the run state files stored on the hosts.
     fn kept(&self) -> Vec<PathBuf> {
-        let all = std::fs::read_dir(self.path("state/engine/runs")).into_iter().flatten().flatten().map(|entry| entry.path());
+        let all = std::fs::read_dir(self.path("state/engine/runs"))
+            .into_iter()
+            .flatten()
+            .flatten()
+            .map(|entry| entry.path());
         all.collect()
     }
 }
@@ -115,14 +133,24 @@ fn after_a_failure_the_rest_is_done_and_nothing_twice() {
     assert!(said.contains("`--resume` tries again what failed"), "{said}");
     let settings = site.read("out/a.conf");
     let plan = site.engine(0, &["apply", "--resume", "-C"]);
-    assert!(!plan.contains("Once") && !plan.contains("Settings") && plan.contains("Door") && plan.contains("Build"), "{plan}");
+    assert!(
+        !plan.contains("Once")
+            && !plan.contains("Settings")
+            && plan.contains("Door")
+            && plan.contains("Build"),
+        "{plan}"
+    );
     site.engine(3, &["apply", "--yes", "--resume"]);
     site.write("open", "");
     let said = site.engine(0, &["apply", "--yes", "--resume"]);
     assert!(!said.contains("Not done"), "{said}");
     let log = site.read("out/a.log");
     assert_eq!(log, "once\nmade\nxbroken\nmended\ntried\ntried\ntried\nbuilt\nreloaded\n");
-    assert_eq!(site.read("out/b.log"), "once\nmade\nxbroken\nmended\ntried\nbuilt\nreloaded\n", "this one had not failed");
+    assert_eq!(
+        site.read("out/b.log"),
+        "once\nmade\nxbroken\nmended\ntried\nbuilt\nreloaded\n",
+        "this one had not failed"
+    );
     assert_eq!(site.read("out/a.conf"), settings, "what a command said is remembered");
     assert!(!site.path("out/a.scratch").exists());
     assert_eq!(site.kept(), Vec::<PathBuf>::new(), "nothing is left to resume");
@@ -146,7 +174,11 @@ fn what_changed_since_is_done_again_and_a_changed_playbook_is_heeded() {
     site.write("site.yaml", &SITE.replace("content: x", "content: y").replace("exit 1", "exit 0"));
     site.write("open", "");
     site.engine(0, &["apply", "--yes", "--resume", "-l", "a"]);
-    assert_eq!(site.read("out/a.log"), "once\nxbroken\nmended\ntried\nybroken\ntried\nbuilt\nreloaded\n", "all after what is new");
+    assert_eq!(
+        site.read("out/a.log"),
+        "once\nxbroken\nmended\ntried\nybroken\ntried\nbuilt\nreloaded\n",
+        "all after what is new"
+    );
 }
 
 const SLOW: &str = r#"
@@ -179,7 +211,10 @@ fn an_interrupted_run_ends_what_runs_and_is_resumed() {
     assert!(said.contains("Not done:\n  a  `Last`\n"), "{said}");
     assert_eq!(site.read("out/log"), "first\nwaited\n");
     let kept: Vec<u8> = site.kept().iter().flat_map(|file| std::fs::read(file).unwrap()).collect();
-    assert!(!kept.is_empty() && !String::from_utf8_lossy(&kept).contains("c4nary"), "secrets are sealed");
+    assert!(
+        !kept.is_empty() && !String::from_utf8_lossy(&kept).contains("c4nary"),
+        "secrets are sealed"
+    );
     site.engine(0, &["apply", "--yes", "--resume"]);
     assert_eq!(site.read("out/log"), "first\nwaited\n");
     assert_eq!(site.read("out/last"), site.read("out/key").trim_end());
@@ -303,9 +338,10 @@ fn handlers_run_once_where_the_run_broke_off_among_them() {
 
 #[test]
 fn handlers_that_were_flushed_before_the_run_was_killed_do_not_run_again() {
-    let after =
-        "    - meta: flush_handlers\n    - shell: test -e {{ playbook_dir }}/open || { touch {{ out }}.begun; sleep 30; }\n  handlers:";
-    let site = Site::new(&HANDLERS.replace("  handlers:", after).replace("test -e {{ playbook_dir }}/open && ", ""));
+    let after = "    - meta: flush_handlers\n    - shell: test -e {{ playbook_dir }}/open || { touch {{ out }}.begun; sleep 30; }\n  handlers:";
+    let site = Site::new(
+        &HANDLERS.replace("  handlers:", after).replace("test -e {{ playbook_dir }}/open && ", ""),
+    );
     let mut run = site.begin("out/a.begun");
     run.kill().unwrap();
     run.wait().unwrap();
@@ -322,5 +358,8 @@ fn a_saved_plan_is_resumed() {
     assert!(site.engine(5, &["apply", "plan.json"]).contains("`--resume` goes on"));
     site.write("open", "");
     site.engine(0, &["apply", "--resume", "plan.json"]);
-    assert_eq!(site.read("out/a.log"), "once\nmade\nxbroken\nmended\ntried\ntried\nbuilt\nreloaded\n");
+    assert_eq!(
+        site.read("out/a.log"),
+        "once\nmade\nxbroken\nmended\ntried\ntried\nbuilt\nreloaded\n"
+    );
 }

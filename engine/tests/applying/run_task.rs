@@ -5,30 +5,61 @@ use std::process::{Command, Stdio};
 #[test]
 fn runs_lines_commands_and_modules_at_once() {
     let dir = tempfile::tempdir().unwrap();
-    std::fs::write(dir.path().join("hosts"), "a ansible_connection=local\nb ansible_connection=local\n").unwrap();
+    std::fs::write(
+        dir.path().join("hosts"),
+        "a ansible_connection=local\nb ansible_connection=local\n",
+    )
+    .unwrap();
     let run = |code: i32, args: &[&str]| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-        command.args(["run", "-i", "hosts"]).args(args).current_dir(dir.path()).env("HOME", dir.path());
+        command
+            .args(["run", "-i", "hosts"])
+            .args(args)
+            .current_dir(dir.path())
+            .env("HOME", dir.path());
         command.env("XDG_STATE_HOME", dir.path().join("state")).stdin(Stdio::null());
         let output = command.output().unwrap();
-        let said = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
+        let said = String::from_utf8_lossy(&output.stdout).into_owned()
+            + &String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(code), "{args:?}: {said}");
         said
     };
     let said = run(0, &["all", "echo $((6 * 7)) | cat"]);
-    assert!(said.contains("a | CHANGED | rc=0 >>\n42\n") && said.contains("b | CHANGED"), "a line for the shell: {said}");
-    assert!(run(0, &["a", "printf", "%s", "-n $HOME"]).contains(">>\n-n $HOME"), "a command's arguments are as they were written");
-    assert!(run(0, &["-a", "echo one text", "a"]).contains(">>\none text\n"), "as `ansible` takes it");
-    assert!(run(0, &["a", "-m", "file", "-a", "path=folder state=directory", "-C"]).contains("\"changed\": true"));
+    assert!(
+        said.contains("a | CHANGED | rc=0 >>\n42\n") && said.contains("b | CHANGED"),
+        "a line for the shell: {said}"
+    );
+    assert!(
+        run(0, &["a", "printf", "%s", "-n $HOME"]).contains(">>\n-n $HOME"),
+        "a command's arguments are as they were written"
+    );
+    assert!(
+        run(0, &["-a", "echo one text", "a"]).contains(">>\none text\n"),
+        "as `ansible` takes it"
+    );
+    assert!(
+        run(0, &["a", "-m", "file", "-a", "path=folder state=directory", "-C"])
+            .contains("\"changed\": true")
+    );
     let file = dir.path().join("made").display().to_string();
-    let make = ["a", "--module", "copy", "content=two words", &format!("dest={file}")].map(str::to_owned);
+    let make =
+        ["a", "--module", "copy", "content=two words", &format!("dest={file}")].map(str::to_owned);
     let make: Vec<&str> = make.iter().map(String::as_str).collect();
-    assert!(run(0, &[&["--check"], &make[..]].concat()).contains("\"changed\": true") && !dir.path().join("made").exists());
+    assert!(
+        run(0, &[&["--check"], &make[..]].concat()).contains("\"changed\": true")
+            && !dir.path().join("made").exists()
+    );
     assert!(run(0, &make).contains("a | CHANGED"));
     assert!(run(0, &make).contains("a | SUCCESS"));
     assert_eq!(std::fs::read_to_string(&file).unwrap(), "two words");
-    assert!(!dir.path().join("state/engine/ledger.json").exists(), "what is done once is not declared");
-    assert!(run(0, &["--check", "a", "touch", "no"]).contains("a | would run") && !dir.path().join("no").exists());
+    assert!(
+        !dir.path().join("state/engine/ledger.json").exists(),
+        "what is done once is not declared"
+    );
+    assert!(
+        run(0, &["--check", "a", "touch", "no"]).contains("a | would run")
+            && !dir.path().join("no").exists()
+    );
     assert!(run(3, &["b", "false"]).contains("b | FAILED | rc=1"));
     assert!(run(1, &["all"]).contains("nothing to run"));
     assert!(run(1, &["all", "-m", "copyy", "x=1"]).contains("copy"), "a module that nobody knows");

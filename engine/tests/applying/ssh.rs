@@ -28,7 +28,9 @@ impl Connects for Server {
             user: None,
             key_file: Some(self.path(key).display().to_string()),
             password: None,
-            args: ["-F", "none", "-o", "IdentitiesOnly=yes", "-o", &known].map(str::to_owned).to_vec(),
+            args: ["-F", "none", "-o", "IdentitiesOnly=yes", "-o", &known]
+                .map(str::to_owned)
+                .to_vec(),
             host_key_checking: true,
             timeout: Duration::from_secs(10),
         }
@@ -57,7 +59,10 @@ fn ping(live: bool) -> Request {
 }
 
 fn can_sudo_to_nobody() -> bool {
-    Command::new("sudo").args(["-n", "-u", "nobody", "true"]).output().is_ok_and(|out| out.status.success())
+    Command::new("sudo")
+        .args(["-n", "-u", "nobody", "true"])
+        .output()
+        .is_ok_and(|out| out.status.success())
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -94,8 +99,16 @@ async fn refusals_say_why() {
         (server.ssh("stranger", "known"), "refused the login", "ansible_ssh_private_key_file"),
         (server.ssh("user", "none"), "the host key of", "ssh-keyscan -p"),
         (server.ssh("user", "changed"), "has changed", "ssh-keygen -R"),
-        (Ssh { port: Some(closed), ..server.ssh("user", "known") }, "refused the connection", "ansible_port"),
-        (Ssh { address: "no-such-host.invalid".into(), ..server.ssh("user", "known") }, "does not resolve", "ansible_host"),
+        (
+            Ssh { port: Some(closed), ..server.ssh("user", "known") },
+            "refused the connection",
+            "ansible_port",
+        ),
+        (
+            Ssh { address: "no-such-host.invalid".into(), ..server.ssh("user", "known") },
+            "does not resolve",
+            "ansible_host",
+        ),
     ];
     for (ssh, summary, hint) in table {
         let error = remotes.raw(&server.connection(ssh), None, "true").await.unwrap_err();
@@ -104,9 +117,14 @@ async fn refusals_say_why() {
         assert!(error.hints.iter().any(|h| h.contains(hint)), "{error:?}");
         assert!(!error.notes.is_empty(), "{error:?}");
     }
-    let option = Ssh { address: "-oProxyCommand=touch /tmp/x".into(), ..server.ssh("user", "known") };
-    assert_eq!(remotes.raw(&server.connection(option), None, "true").await.unwrap_err().kind, Kind::Input);
-    let unchecked = server.connection(Ssh { host_key_checking: false, ..server.ssh("user", "none") });
+    let option =
+        Ssh { address: "-oProxyCommand=touch /tmp/x".into(), ..server.ssh("user", "known") };
+    assert_eq!(
+        remotes.raw(&server.connection(option), None, "true").await.unwrap_err().kind,
+        Kind::Input
+    );
+    let unchecked =
+        server.connection(Ssh { host_key_checking: false, ..server.ssh("user", "none") });
     assert_eq!(remotes.raw(&unchecked, None, "echo in").await.unwrap().text(), "in\n");
     remotes.reset(&unchecked).await;
 }
@@ -134,8 +152,13 @@ async fn hosts_share_the_connection_to_their_jump_host() {
     let Some(server) = Server::start() else { return };
     let folder = server.dir.path().display();
     let (program, said) = (server.path("ssh"), server.path("said"));
-    std::fs::write(&program, format!("#!/bin/sh\necho \"$*\" >>{}\nexec ssh \"$@\"\n", said.display())).unwrap();
-    std::fs::set_permissions(&program, std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
+    std::fs::write(
+        &program,
+        format!("#!/bin/sh\necho \"$*\" >>{}\nexec ssh \"$@\"\n", said.display()),
+    )
+    .unwrap();
+    std::fs::set_permissions(&program, std::os::unix::fs::PermissionsExt::from_mode(0o755))
+        .unwrap();
     let remotes = remotes();
     let each = (0..6).map(async |number| {
         let mut ssh = server.ssh("user", "known");
@@ -150,9 +173,13 @@ async fn hosts_share_the_connection_to_their_jump_host() {
     });
     futures::future::join_all(each).await;
     let said = std::fs::read_to_string(said).unwrap();
-    let (logins, through): (Vec<&str>, Vec<&str>) = said.lines().partition(|line| line.contains("-M -N -f"));
+    let (logins, through): (Vec<&str>, Vec<&str>) =
+        said.lines().partition(|line| line.contains("-M -N -f"));
     assert_eq!((logins.len(), through.len()), (1, 6), "{said}");
-    assert!(through.iter().all(|line| line.contains("-S ") && line.contains("-W 127.0.0.1:")), "{said}");
+    assert!(
+        through.iter().all(|line| line.contains("-S ") && line.contains("-W 127.0.0.1:")),
+        "{said}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -167,12 +194,16 @@ async fn agents_are_sent_once_and_answer() {
     }
     remotes.close().await;
     let agents = || {
-        let files = std::fs::read_dir(server.path("cache/engine")).unwrap().map(|e| e.unwrap().path());
+        let files =
+            std::fs::read_dir(server.path("cache/engine")).unwrap().map(|e| e.unwrap().path());
         files.filter(|path| path.to_string_lossy().contains("/agent-")).collect::<Vec<_>>()
     };
     let sent = agents();
     assert_eq!(sent.len(), 1, "{sent:?}");
-    let again = Remotes::with_program(Arc::new(Contents::default()), Path::new(env!("CARGO_BIN_EXE_engine")));
+    let again = Remotes::with_program(
+        Arc::new(Contents::default()),
+        Path::new(env!("CARGO_BIN_EXE_engine")),
+    );
     again.run(&connection, None, ping(false)).await.unwrap();
     again.reset(&connection).await;
     again.run(&connection, None, ping(true)).await.unwrap();
@@ -187,14 +218,22 @@ async fn users_have_agents_of_their_own_and_share_the_plan() {
         return left_out("this user may not become `nobody` by sudo");
     }
     let (connection, remotes) = (server.good(), remotes());
-    let group =
-        || Request { module: "group".into(), args: [(Value::str("name"), Value::str("enginetest"))].into_iter().collect(), ..ping(false) };
+    let group = || Request {
+        module: "group".into(),
+        args: [(Value::str("name"), Value::str("enginetest"))].into_iter().collect(),
+        ..ping(false)
+    };
     let planned = |response: protocol::messages::Response| response.changes.len();
     assert_eq!(planned(remotes.run(&connection, None, group()).await.unwrap()), 1);
     let seen = remotes.run(&connection, Some(&user("nobody")), group()).await.unwrap();
     assert_eq!(planned(seen), 0, "what root's plan makes is there in nobody's");
-    assert_eq!(planned(remotes.run(&connection, None, group()).await.unwrap()), 0, "and it comes back");
-    let error = remotes.run(&connection, Some(&user("no-such-user")), ping(true)).await.unwrap_err();
+    assert_eq!(
+        planned(remotes.run(&connection, None, group()).await.unwrap()),
+        0,
+        "and it comes back"
+    );
+    let error =
+        remotes.run(&connection, Some(&user("no-such-user")), ping(true)).await.unwrap_err();
     assert!(error.summary.contains("`no-such-user` does not exist"), "{error:?}");
     remotes.reset(&connection).await;
 }
@@ -204,8 +243,11 @@ async fn a_killed_connection_is_told_and_made_anew() {
     let Some(server) = Server::start() else { return };
     let (connection, remotes) = (server.good(), remotes());
     remotes.run(&connection, None, ping(true)).await.unwrap();
-    let sleep =
-        Request { module: "command".into(), args: [(Value::str("cmd"), Value::str("sleep 30"))].into_iter().collect(), ..ping(true) };
+    let sleep = Request {
+        module: "command".into(),
+        args: [(Value::str("cmd"), Value::str("sleep 30"))].into_iter().collect(),
+        ..ping(true)
+    };
     let kill = async {
         tokio::time::sleep(Duration::from_millis(300)).await;
         // The parent is the sshd session process that holds the connection.
@@ -221,7 +263,8 @@ async fn a_killed_connection_is_told_and_made_anew() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn this_machine_needs_no_ssh() {
-    let (connection, remotes) = (Connection { host: "localhost".into(), kind: ConnectionKind::Local }, remotes());
+    let (connection, remotes) =
+        (Connection { host: "localhost".into(), kind: ConnectionKind::Local }, remotes());
     let response = remotes.run(&connection, None, ping(true)).await.unwrap();
     assert!(matches!(response.status, Status::Done), "{response:?}");
     assert_eq!(remotes.raw(&connection, None, "echo here; exit 2").await.unwrap().code, 2);

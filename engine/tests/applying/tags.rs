@@ -30,11 +30,15 @@ fn a_mistyped_tag_is_reported_before_any_task_runs() {
         assert_eq!(output.matches("did you mean `destroy`?").count(), 1, "{output}");
     }
     let output = project().run(0, "plan --tags packges");
-    assert!(output.contains("which `--tags` names") && output.contains("did you mean `packages`?"), "{output}");
+    assert!(
+        output.contains("which `--tags` names") && output.contains("did you mean `packages`?"),
+        "{output}"
+    );
 }
 
 #[test]
 fn special_tags_and_tags_in_includes_are_known() {
-    let output = project().run(0, "plan --tags all,never,rendered,applied --skip-tags packages,deeper,always");
+    let output = project()
+        .run(0, "plan --tags all,never,rendered,applied --skip-tags packages,deeper,always");
     assert!(!output.contains("no task has"), "{output}");
 }

@@ -31,10 +31,19 @@ fn promises_are_tried() {
     }
     let engine = |code: i32, args: &[&str]| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-        command.args(args).args(["-i", "hosts"]).current_dir(folder.path()).env_clear().env("PATH", std::env::var_os("PATH").unwrap());
-        command.env("HOME", folder.path()).env("XDG_STATE_HOME", path("state")).stdin(Stdio::null());
+        command
+            .args(args)
+            .args(["-i", "hosts"])
+            .current_dir(folder.path())
+            .env_clear()
+            .env("PATH", std::env::var_os("PATH").unwrap());
+        command
+            .env("HOME", folder.path())
+            .env("XDG_STATE_HOME", path("state"))
+            .stdin(Stdio::null());
         let output = command.output().unwrap();
-        let said = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
+        let said = String::from_utf8_lossy(&output.stdout).into_owned()
+            + &String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(code), "{args:?}: {said}");
         said
     };
@@ -51,11 +60,20 @@ fn promises_are_tried() {
 
     let said = engine(0, &["test", "--yes"]);
     assert_eq!(said.matches("kept  ").count(), 4, "{said}");
-    let left: Vec<String> = std::fs::read_dir(path("out/a")).unwrap().map(|e| e.unwrap().file_name().into_string().unwrap()).collect();
-    assert!(left.len() == 2 && left.contains(&"there".into()) && left.contains(&"ran".into()), "{left:?}");
+    let left: Vec<String> = std::fs::read_dir(path("out/a"))
+        .unwrap()
+        .map(|e| e.unwrap().file_name().into_string().unwrap())
+        .collect();
+    assert!(
+        left.len() == 2 && left.contains(&"there".into()) && left.contains(&"ran".into()),
+        "{left:?}"
+    );
     assert_eq!(std::fs::read_to_string(path("out/a/there")).unwrap(), "before\n");
 
     write("site.yaml", &SITE.replace("\n      args: {creates: \"{{ out }}/ran\"}", ""));
     let said = engine(3, &["test", "--yes"]);
-    assert!(said.contains("broken  a plan has nothing more to do") && said.contains("touch"), "{said}");
+    assert!(
+        said.contains("broken  a plan has nothing more to do") && said.contains("touch"),
+        "{said}"
+    );
 }

@@ -72,7 +72,12 @@ fn play(place: &Place, settings: &[(&str, &str)]) -> (String, String, i32) {
 fn plugins_beside_a_playbook_hear_what_happens() {
     let place = Place::new(&[("site.yml", SITE), ("callback_plugins/notes.py", NOTES_PLUGIN)]);
     let (said, errors, code) = play(&place, &[("NOTES_FILE", "written")]);
-    assert!(code == 2 && said.ends_with("noted\n") && errors.contains("in callback plugin (notes): broken"), "{said}{errors}");
+    assert!(
+        code == 2
+            && said.ends_with("noted\n")
+            && errors.contains("in callback plugin (notes): broken"),
+        "{said}{errors}"
+    );
     let notes = std::fs::read_to_string(place.path().join("written")).unwrap();
     let has = |line: &str| notes.lines().any(|other| other == line);
     for line in [
@@ -89,15 +94,29 @@ fn plugins_beside_a_playbook_hear_what_happens() {
     std::fs::remove_file(place.path().join("written")).unwrap();
     let apply = ["apply", "--yes", "-i", "a,b", "-c", "local", "site.yml"];
     place.run("engine", &apply, &[("NOTES_FILE", "written")], "");
-    assert!(std::fs::read_to_string(place.path().join("written")).unwrap().contains("\nok a After False\n"), "also of an apply");
+    assert!(
+        std::fs::read_to_string(place.path().join("written"))
+            .unwrap()
+            .contains("\nok a After False\n"),
+        "also of an apply"
+    );
 }
 
 #[test]
 fn a_plugin_may_change_a_part_of_the_output() {
     let place = Place::new(&[("site.yml", SITE), ("callback_plugins/short.py", STDOUT_PLUGIN)]);
     let (said, errors, _) = play(&place, &[("ANSIBLE_STDOUT_CALLBACK", "short")]);
-    assert!(said.contains("\n~ Say\nok: [a] => {\n    \"msg\": \"hi\"\n}\n") && said.contains("\nnothing for a\n"), "{said}{errors}");
-    assert!(said.contains("PLAY [First]") && said.contains("PLAY RECAP") && !said.contains("TASK [Say]"), "{said}");
+    assert!(
+        said.contains("\n~ Say\nok: [a] => {\n    \"msg\": \"hi\"\n}\n")
+            && said.contains("\nnothing for a\n"),
+        "{said}{errors}"
+    );
+    assert!(
+        said.contains("PLAY [First]")
+            && said.contains("PLAY RECAP")
+            && !said.contains("TASK [Say]"),
+        "{said}"
+    );
     let (said, _, _) = play(&place, &[]);
     assert!(said.contains("TASK [Say]"), "nobody asked for it: {said}");
 }
@@ -106,10 +125,17 @@ fn a_plugin_may_change_a_part_of_the_output() {
 fn programs_read_a_whole_run() {
     let place = Place::new(&[("site.yml", SITE)]);
     let (said, errors, code) = play(&place, &[("ANSIBLE_STDOUT_CALLBACK", "ansible.posix.json")]);
-    let run: Json = serde_json::from_str(&said).unwrap_or_else(|error| panic!("{error}: {said}{errors}"));
+    let run: Json =
+        serde_json::from_str(&said).unwrap_or_else(|error| panic!("{error}: {said}{errors}"));
     let task = |at: usize| &run["plays"][0]["tasks"][at];
-    assert_eq!((code, &task(0)["task"]["name"], &task(0)["hosts"]["a"]["msg"]), (2, &json!("Say"), &json!("hi")));
-    assert_eq!((&task(2)["hosts"]["b"]["failed"], &task(2)["hosts"]["a"]["skipped"]), (&json!(true), &json!(true)));
+    assert_eq!(
+        (code, &task(0)["task"]["name"], &task(0)["hosts"]["a"]["msg"]),
+        (2, &json!("Say"), &json!("hi"))
+    );
+    assert_eq!(
+        (&task(2)["hosts"]["b"]["failed"], &task(2)["hosts"]["a"]["skipped"]),
+        (&json!(true), &json!(true))
+    );
     assert_eq!((&run["stats"]["b"]["failures"], &run["stats"]["a"]["ok"]), (&json!(1), &json!(3)));
 }
 
@@ -117,11 +143,16 @@ fn programs_read_a_whole_run() {
 fn usual_callbacks_need_no_collection() {
     let place = Place::new(&[
         ("site.yml", SITE),
-        ("ansible.cfg", "[defaults]\ncallbacks_enabled = timer, ansible.posix.profile_tasks, log_plays, missing\n"),
+        (
+            "ansible.cfg",
+            "[defaults]\ncallbacks_enabled = timer, ansible.posix.profile_tasks, log_plays, missing\n",
+        ),
     ]);
     let (said, errors, _) = play(&place, &[("ANSIBLE_LOG_FOLDER", "logs")]);
     assert!(
-        said.contains("Playbook run took 0 days, 0 hours, ") && said.contains("TASKS RECAP ***") && said.contains("\nEach ---"),
+        said.contains("Playbook run took 0 days, 0 hours, ")
+            && said.contains("TASKS RECAP ***")
+            && said.contains("\nEach ---"),
         "{said}"
     );
     assert!(errors.contains("Skipping callback plugin 'missing', unable to load"), "{errors}");
@@ -152,24 +183,43 @@ fn the_end_of_a_run_is_told() {
         stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n").unwrap();
         serde_json::from_slice::<Json>(&body).unwrap()
     });
-    let place = Place::new(&[("site.yml", SITE), ("ansible.cfg", &format!("[notify]\nwebhook = {url}\non = failure\n"))]);
+    let place = Place::new(&[
+        ("site.yml", SITE),
+        ("ansible.cfg", &format!("[notify]\nwebhook = {url}\non = failure\n")),
+    ]);
     let calm = place.run("ansible-playbook", &["-i", "a,", "-c", "local", "site.yml"], &[], "");
     assert_eq!((calm.1.as_str(), calm.2), ("", 0), "nobody is told of it");
     let (_, errors, _) = play(&place, &[]);
     assert_eq!(errors, "");
     let told = server.join().unwrap();
-    assert_eq!((&told["status"], &told["playbook"], &told["hosts"]["b"]["failed"]), (&json!("failed"), &json!("site.yml"), &json!(1)));
+    assert_eq!(
+        (&told["status"], &told["playbook"], &told["hosts"]["b"]["failed"]),
+        (&json!("failed"), &json!("site.yml"), &json!(1))
+    );
     assert_eq!(told["failures"].as_array().unwrap().len(), 1);
     let (_, errors, code) = play(&place, &[("ENGINE_NOTIFY_WEBHOOK", "http://127.0.0.1:1/secret")]);
-    assert!(code == 2 && errors.contains("the webhook could not be told of the run") && !errors.contains("secret"), "{errors}");
+    assert!(
+        code == 2
+            && errors.contains("the webhook could not be told of the run")
+            && !errors.contains("secret"),
+        "{errors}"
+    );
 }
 
 #[test]
 fn results_alone_where_little_is_wanted() {
     let place = Place::new(&[("site.yml", SITE)]);
     let (said, _, code) = play(&place, &[("ANSIBLE_STDOUT_CALLBACK", "minimal")]);
-    assert!(code == 2 && said.starts_with("a | SUCCESS => {\n    \"msg\": \"hi\"\n}\n") && !said.contains("PLAY"), "{said}");
-    assert!(said.contains("\nb | FAILED | rc=1 >>\n") && said.contains("\na | SKIPPED\n"), "{said}");
+    assert!(
+        code == 2
+            && said.starts_with("a | SUCCESS => {\n    \"msg\": \"hi\"\n}\n")
+            && !said.contains("PLAY"),
+        "{said}"
+    );
+    assert!(
+        said.contains("\nb | FAILED | rc=1 >>\n") && said.contains("\na | SKIPPED\n"),
+        "{said}"
+    );
     let (said, _, _) = play(&place, &[("ANSIBLE_STDOUT_CALLBACK", "oneline")]);
     assert!(said.starts_with("a | SUCCESS => {    \"msg\": \"hi\"}\n"), "{said}");
 }
@@ -177,21 +227,44 @@ fn results_alone_where_little_is_wanted() {
 #[test]
 fn results_go_into_files() {
     let place = Place::new(&[("site.yml", SITE)]);
-    let settings = [("ANSIBLE_CALLBACKS_ENABLED", "junit,tree"), ("JUNIT_OUTPUT_DIR", "out"), ("ANSIBLE_CALLBACK_TREE_DIR", "tree")];
+    let settings = [
+        ("ANSIBLE_CALLBACKS_ENABLED", "junit,tree"),
+        ("JUNIT_OUTPUT_DIR", "out"),
+        ("ANSIBLE_CALLBACK_TREE_DIR", "tree"),
+    ];
     play(&place, &settings);
     let report = std::fs::read_dir(place.path().join("out")).unwrap().next().unwrap().unwrap();
     let text = std::fs::read_to_string(report.path()).unwrap();
-    assert!(text.contains("name=\"[b] First: Break _raw_params=false\"") && text.contains("errors=\"1\""), "{text}");
-    let last: Json = serde_json::from_str(&std::fs::read_to_string(place.path().join("tree/a")).unwrap()).unwrap();
+    assert!(
+        text.contains("name=\"[b] First: Break _raw_params=false\"")
+            && text.contains("errors=\"1\""),
+        "{text}"
+    );
+    let last: Json =
+        serde_json::from_str(&std::fs::read_to_string(place.path().join("tree/a")).unwrap())
+            .unwrap();
     assert_eq!(last["msg"], json!("still"));
 }
 
 #[test]
 fn each_task_is_asked_about() {
     let place = Place::new(&[("site.yml", SITE)]);
-    let step = |answers: &str| place.run("ansible-playbook", &["-i", "a,", "-c", "local", "site.yml", "--step"], &[], answers).0;
+    let step = |answers: &str| {
+        place
+            .run(
+                "ansible-playbook",
+                &["-i", "a,", "-c", "local", "site.yml", "--step"],
+                &[],
+                answers,
+            )
+            .0
+    };
     let said = step("n\ny\n");
-    assert!(said.contains("Perform task: TASK: Say (N)o/(y)es/(c)ontinue: ") && !said.contains("\"msg\": \"hi\""), "{said}");
+    assert!(
+        said.contains("Perform task: TASK: Say (N)o/(y)es/(c)ontinue: ")
+            && !said.contains("\"msg\": \"hi\""),
+        "{said}"
+    );
     assert!(said.contains("changed: [a] => (item=1)") && said.contains("ok=1 "), "{said}");
     let said = step("c\n");
     assert!(said.matches("Perform task").count() == 1 && said.contains("ok=3 "), "{said}");
@@ -221,9 +294,15 @@ fn plugins_hear_of_all_that_ansible_tells() {
     let site = "- hosts: all\n  gather_facts: false\n  vars_prompt: {name: colour, default: green}\n  handlers:\n    - {name: told, debug: {msg: now}}\n  tasks:\n\
         \x20   - {command: 'true', notify: told}\n    - include_tasks: more.yml\n    - {command: 'true', async: 5, poll: 1}\n\
         - hosts: nobody\n- hosts: all\n  gather_facts: false\n  max_fail_percentage: 0\n  tasks:\n    - include_role: {name: missing}\n";
-    let place = Place::new(&[("site.yml", site), ("more.yml", "- debug: msg=more\n"), ("callback_plugins/all.py", ALL_EVENTS_PLUGIN)]);
-    let settings = [("ANSIBLE_STDOUT_CALLBACK", "all"), ("ANSIBLE_HOST_PATTERN_MISMATCH", "ignore")];
-    let (said, errors, _) = place.run("ansible-playbook", &["-i", "a,", "-c", "local", "site.yml"], &settings, "");
+    let place = Place::new(&[
+        ("site.yml", site),
+        ("more.yml", "- debug: msg=more\n"),
+        ("callback_plugins/all.py", ALL_EVENTS_PLUGIN),
+    ]);
+    let settings =
+        [("ANSIBLE_STDOUT_CALLBACK", "all"), ("ANSIBLE_HOST_PATTERN_MISMATCH", "ignore")];
+    let (said, errors, _) =
+        place.run("ansible-playbook", &["-i", "a,", "-c", "local", "site.yml"], &settings, "");
     let count = |name: &str| said.lines().filter(|line| *line == name).count();
     for (name, times) in [
         ("playbook_on_vars_prompt", 1),

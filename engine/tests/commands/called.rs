@@ -29,18 +29,38 @@ impl Place {
 
     /// Runs `program` and returns its stdout, stderr and exit code. The directory's path is
     /// replaced with `[here]`.
-    pub(crate) fn run(&self, program: &str, args: &[&str], settings: &[(&str, &str)], input: &str) -> (String, String, i32) {
+    pub(crate) fn run(
+        &self,
+        program: &str,
+        args: &[&str],
+        settings: &[(&str, &str)],
+        input: &str,
+    ) -> (String, String, i32) {
         let link = self.path().join("bin").join(program);
         std::fs::create_dir_all(self.path().join("bin")).unwrap();
         let _ = symlink(env!("CARGO_BIN_EXE_engine"), &link);
         let mut command = Command::new(link);
-        command.args(args).current_dir(self.path()).env_clear().env("PATH", std::env::var_os("PATH").unwrap());
-        command.env("HOME", self.path()).env("XDG_STATE_HOME", self.path().join(".state")).envs(settings.iter().copied());
-        let mut process = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+        command
+            .args(args)
+            .current_dir(self.path())
+            .env_clear()
+            .env("PATH", std::env::var_os("PATH").unwrap());
+        command
+            .env("HOME", self.path())
+            .env("XDG_STATE_HOME", self.path().join(".state"))
+            .envs(settings.iter().copied());
+        let mut process = command
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn()
+            .unwrap();
         // A program that reads no input may already have exited.
         let _ = process.stdin.take().unwrap().write_all(input.as_bytes());
         let output = process.wait_with_output().unwrap();
-        let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).replace(&self.path().display().to_string(), "[here]");
+        let text = |bytes: &[u8]| {
+            String::from_utf8_lossy(bytes).replace(&self.path().display().to_string(), "[here]")
+        };
         (text(&output.stdout), text(&output.stderr), output.status.code().unwrap())
     }
 }

@@ -7,8 +7,7 @@ use serde_json::{Value as Json, json};
 
 const MODULE: &str = "#!/usr/bin/python\nDOCUMENTATION = r'''\nmodule: gate\nshort_description: Opens C(it)\ndescription: [Opens or closes.]\n\
 options:\n  state: {choices: [open, closed], default: open, description: Which.}\nextends_documentation_fragment: [my.own.login]\n'''\nEXAMPLES = '''\n- my.own.gate:\n'''\n";
-const FRAGMENT: &str =
-    "class ModuleDocFragment:\n    DOCUMENTATION = '''\noptions:\n  user: {required: true, type: str, description: Who.}\n'''\n";
+const FRAGMENT: &str = "class ModuleDocFragment:\n    DOCUMENTATION = '''\noptions:\n  user: {required: true, type: str, description: Who.}\n'''\n";
 const SPECS: &str = "argument_specs:\n  main:\n    short_description: A web server\n    options:\n      port: {type: int, default: 80, description: Where.}\n";
 
 fn place() -> Place {
@@ -16,7 +15,10 @@ fn place() -> Place {
     Place::new(&[
         (&format!("{collection}/plugins/modules/gate.py"), MODULE),
         (&format!("{collection}/plugins/doc_fragments/login.py"), FRAGMENT),
-        (&format!("{collection}/plugins/filter/twice.yml"), "DOCUMENTATION:\n  name: twice\n  short_description: Doubles\n"),
+        (
+            &format!("{collection}/plugins/filter/twice.yml"),
+            "DOCUMENTATION:\n  name: twice\n  short_description: Doubles\n",
+        ),
         (&format!("{collection}/plugins/filter/all.py"), "class FilterModule: pass\n"),
         ("library/own.py", "DOCUMENTATION = '''\nshort_description: Mine\n'''\n"),
         ("roles/web/meta/argument_specs.yml", SPECS),
@@ -33,9 +35,16 @@ fn json(place: &Place, args: &[&str]) -> Json {
 fn programs_read_what_modules_take() {
     let place = place();
     let gate = &json(&place, &["-j", "my.own.gate"])["my.own.gate"];
-    assert_eq!(gate["doc"]["options"]["user"], json!({"required": true, "type": "str", "description": "Who."}), "a fragment's");
+    assert_eq!(
+        gate["doc"]["options"]["user"],
+        json!({"required": true, "type": "str", "description": "Who."}),
+        "a fragment's"
+    );
     assert_eq!(gate["doc"]["options"]["state"]["default"], json!("open"));
-    assert_eq!((&gate["doc"]["collection"], &gate["doc"]["module"]), (&json!("my.own"), &json!("gate")));
+    assert_eq!(
+        (&gate["doc"]["collection"], &gate["doc"]["module"]),
+        (&json!("my.own"), &json!("gate"))
+    );
     assert_eq!(gate["examples"], json!("\n- my.own.gate:\n"));
     let copy = &json(&place, &["--json", "copy", "ansible.builtin.debug"]);
     assert_eq!(copy["copy"]["doc"]["options"]["dest"]["required"], json!(true));
@@ -46,11 +55,24 @@ fn programs_read_what_modules_take() {
 fn lists_and_searches() {
     let place = place();
     let all = json(&place, &["-l", "-j"]);
-    assert_eq!((&all["my.own.gate"], &all["ansible.legacy.own"]), (&json!("Opens C(it)"), &json!("Mine")));
-    assert!(all["ansible.builtin.copy"].is_string() && all["community.general.ini_file"].is_string());
+    assert_eq!(
+        (&all["my.own.gate"], &all["ansible.legacy.own"]),
+        (&json!("Opens C(it)"), &json!("Mine"))
+    );
+    assert!(
+        all["ansible.builtin.copy"].is_string() && all["community.general.ini_file"].is_string()
+    );
     assert_eq!(json(&place, &["-l", "-j", "my.own"]), json!({"my.own.gate": "Opens C(it)"}));
-    assert_eq!(json(&place, &["-l", "-j", "opens", "gate"]), json!({"my.own.gate": "Opens C(it)"}), "words are looked for");
-    assert_eq!(json(&place, &["-t", "filter", "-l", "-j", "my"]), json!({"my.own.twice": "Doubles"}), "a file of several names none");
+    assert_eq!(
+        json(&place, &["-l", "-j", "opens", "gate"]),
+        json!({"my.own.gate": "Opens C(it)"}),
+        "words are looked for"
+    );
+    assert_eq!(
+        json(&place, &["-t", "filter", "-l", "-j", "my"]),
+        json!({"my.own.twice": "Doubles"}),
+        "a file of several names none"
+    );
     let files = json(&place, &["-F", "-j", "my"]);
     assert!(files["my.own.gate"].as_str().unwrap().ends_with("/plugins/modules/gate.py"));
 }
@@ -60,7 +82,9 @@ fn people_read_pages_and_snippets() {
     let place = place();
     let (page, _, _) = place.run("ansible-doc", &["my.own.gate"], &[], "");
     assert!(
-        page.starts_with("> MODULE my.own.gate (") && page.contains("\n= user\n      Who.\n") && page.contains("choices: [open, closed]"),
+        page.starts_with("> MODULE my.own.gate (")
+            && page.contains("\n= user\n      Who.\n")
+            && page.contains("choices: [open, closed]"),
         "{page}"
     );
     let (snippet, _, _) = place.run("ansible-doc", &["-s", "my.own.gate"], &[], "");
@@ -69,7 +93,10 @@ fn people_read_pages_and_snippets() {
         "- name: Opens `it'\n  my.own.gate:\n      state:                   # Which.\n      user:                    # (required) Who.\n"
     );
     let (said, errors, code) = place.run("ansible-doc", &["nothing.like.this"], &[], "");
-    assert_eq!((said.as_str(), errors.as_str(), code), ("", "[WARNING]: nothing.like.this was not found\n", 0));
+    assert_eq!(
+        (said.as_str(), errors.as_str(), code),
+        ("", "[WARNING]: nothing.like.this was not found\n", 0)
+    );
     assert_eq!(place.run("ansible-doc", &[], &[], "").2, 5);
 }
 
@@ -77,7 +104,10 @@ fn people_read_pages_and_snippets() {
 fn roles_tell_their_arguments() {
     let place = place();
     let web = &json(&place, &["-t", "role", "-j", "web"])["web"];
-    assert_eq!(web["entry_points"]["main"]["options"]["port"], json!({"type": "int", "default": 80, "description": "Where."}));
+    assert_eq!(
+        web["entry_points"]["main"]["options"]["port"],
+        json!({"type": "int", "default": 80, "description": "Where."})
+    );
     let (list, _, _) = place.run("ansible-doc", &["-t", "role", "-l", "web"], &[], "");
     assert_eq!(list, "web:\n  specs:\n    main                : A web server\n");
 }

@@ -8,9 +8,17 @@ use std::process::Command;
 fn count_barriers(tasks: &str) -> usize {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts"), "a\nb\n").unwrap();
-    std::fs::write(folder.path().join("site.yaml"), format!("- hosts: all\n  gather_facts: false\n  tasks: [{tasks}]\n")).unwrap();
+    std::fs::write(
+        folder.path().join("site.yaml"),
+        format!("- hosts: all\n  gather_facts: false\n  tasks: [{tasks}]\n"),
+    )
+    .unwrap();
     let mut engine = Command::new(env!("CARGO_BIN_EXE_engine"));
-    let output = engine.args(["graph", "-i", "hosts", "site.yaml"]).current_dir(folder.path()).output().unwrap();
+    let output = engine
+        .args(["graph", "-i", "hosts", "site.yaml"])
+        .current_dir(folder.path())
+        .output()
+        .unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8_lossy(&output.stdout).matches("shape=point").count()
 }
@@ -23,8 +31,15 @@ fn libraries_wait_for_the_server_that_has_them() {
     // server. Tasks after the last install wait until all hosts have started it.
     assert_eq!(count_barriers(&format!("{copy}, {{pip: {{name: one}}}}, {copy}")), 2);
     assert_eq!(
-        count_barriers(&format!("{copy}, {{pip: {{name: one}}}}, {{pip: {{name: two}}}}, {{npm: {{name: three, global: true}}}}, {copy}")),
+        count_barriers(&format!(
+            "{copy}, {{pip: {{name: one}}}}, {{pip: {{name: two}}}}, {{npm: {{name: three, global: true}}}}, {copy}"
+        )),
         4
     );
-    assert_eq!(count_barriers(&format!("{copy}, {{pip: {{name: one}}}}, {{command: 'true'}}, {{pip: {{name: two}}}}")), 3);
+    assert_eq!(
+        count_barriers(&format!(
+            "{copy}, {{pip: {{name: one}}}}, {{command: 'true'}}, {{pip: {{name: two}}}}"
+        )),
+        3
+    );
 }

@@ -19,7 +19,9 @@ fn plan(situation: &Path) -> String {
     let root = tempfile::tempdir().unwrap();
     let extra = format!("root={}", root.path().display());
     let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-    command.args(["plan", "-i", "host,", "-c", "local", "-e", &extra, "site.yaml"]).current_dir(situation);
+    command
+        .args(["plan", "-i", "host,", "-c", "local", "-e", &extra, "site.yaml"])
+        .current_dir(situation);
     let output = command
         .env_clear()
         .env("HOME", "/dev/null")
@@ -27,9 +29,17 @@ fn plan(situation: &Path) -> String {
         .env("PATH", std::env::var_os("PATH").unwrap())
         .output()
         .unwrap();
-    assert_eq!(std::fs::read_dir(root.path()).unwrap().count(), 0, "a plan changes nothing: {}", situation.display());
-    let said = String::from_utf8_lossy(&output.stdout).replace(&root.path().display().to_string(), "ROOT");
-    let lines = said.lines().filter(|line| line.starts_with("  ") && !line.starts_with("      ") || line.starts_with("Plan:"));
+    assert_eq!(
+        std::fs::read_dir(root.path()).unwrap().count(),
+        0,
+        "a plan changes nothing: {}",
+        situation.display()
+    );
+    let said =
+        String::from_utf8_lossy(&output.stdout).replace(&root.path().display().to_string(), "ROOT");
+    let lines = said.lines().filter(|line| {
+        line.starts_with("  ") && !line.starts_with("      ") || line.starts_with("Plan:")
+    });
     let lines: Vec<&str> = lines.map(str::trim).collect();
     format!("exit {}\n{}\n", output.status.code().unwrap(), lines.join("\n"))
 }
@@ -41,28 +51,39 @@ fn read(situation: &Path, name: &str) -> String {
 
 /// Builds the Markdown table from the files in the scenario directories.
 fn table(situations: &[PathBuf]) -> String {
-    let mut out = String::from("| situation | `ansible-playbook --check` | `engine plan` |\n|---|---|---|\n");
+    let mut out =
+        String::from("| situation | `ansible-playbook --check` | `engine plan` |\n|---|---|---|\n");
     for situation in situations {
         let site = read(situation, "site.yaml");
         let title = site.lines().next().unwrap().trim_start_matches("# ");
-        let cell = |text: &str| text.trim().replace('|', "\\|").replace('<', "&lt;").replace('\n', "<br>");
+        let cell =
+            |text: &str| text.trim().replace('|', "\\|").replace('<', "&lt;").replace('\n', "<br>");
         let (ansible, engine) = (read(situation, "ansible"), read(situation, "engine"));
         let name = situation.file_name().unwrap().to_string_lossy();
-        writeln!(out, "| [{title}]({name}/site.yaml) | {} | {} |", cell(&ansible), cell(&engine)).unwrap();
+        writeln!(out, "| [{title}]({name}/site.yaml) | {} | {} |", cell(&ansible), cell(&engine))
+            .unwrap();
     }
     out
 }
 
 #[test]
 fn plans_of_what_check_mode_cannot_foresee() {
-    let mut situations: Vec<PathBuf> = std::fs::read_dir(folder()).unwrap().map(|e| e.unwrap().path()).filter(|p| p.is_dir()).collect();
+    let mut situations: Vec<PathBuf> = std::fs::read_dir(folder())
+        .unwrap()
+        .map(|e| e.unwrap().path())
+        .filter(|p| p.is_dir())
+        .collect();
     situations.sort();
     assert!(situations.len() >= 30);
     let record = std::env::var_os("ENGINE_RECORD").is_some();
     let mut wrong = String::new();
     for situation in &situations {
         let found = plan(situation);
-        assert!(found.starts_with("exit 0\n"), "a plan never fails for what it cannot know: {}\n{found}", situation.display());
+        assert!(
+            found.starts_with("exit 0\n"),
+            "a plan never fails for what it cannot know: {}\n{found}",
+            situation.display()
+        );
         if record {
             std::fs::write(situation.join("engine"), &found).unwrap();
         } else if found != read(situation, "engine") {
@@ -76,5 +97,9 @@ fn plans_of_what_check_mode_cannot_foresee() {
     if record {
         std::fs::write(&path, format!("{head}{table}")).unwrap();
     }
-    assert_eq!(std::fs::read_to_string(&path).unwrap(), format!("{head}{table}"), "the table is made with ENGINE_RECORD=1");
+    assert_eq!(
+        std::fs::read_to_string(&path).unwrap(),
+        format!("{head}{table}"),
+        "the table is made with ENGINE_RECORD=1"
+    );
 }

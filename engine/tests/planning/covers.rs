@@ -23,18 +23,28 @@ const FILES: &[(&str, &str)] = &[
         "made.j2",
         "{% macro m(a) %}[{{ a }}]{% endmacro %}\n{% set v = pin %}\n{{ m(pin) }} {{ m('open') }} {{ v | b64encode }} {{ v[0] }}\n",
     ),
-    ("decided.j2", "colour = green\n{% if pin == 'x' %}yes{% else %}no{% endif %}\n{% for c in pin %}{{ c }}{% endfor %}\n"),
+    (
+        "decided.j2",
+        "colour = green\n{% if pin == 'x' %}yes{% else %}no{% endif %}\n{% for c in pin %}{{ c }}{% endfor %}\n",
+    ),
 ];
 
 fn engine(folder: &Path, pin: &str, code: i32, args: &[&str]) -> String {
     let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
     command.args(args).current_dir(folder).env_clear().env("PIN", pin);
-    command.env("PATH", std::env::var_os("PATH").unwrap()).env("HOME", folder).env("XDG_STATE_HOME", folder.join("state"));
+    command
+        .env("PATH", std::env::var_os("PATH").unwrap())
+        .env("HOME", folder)
+        .env("XDG_STATE_HOME", folder.join("state"));
     let output = command.output().unwrap();
-    let said = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
+    let said = String::from_utf8_lossy(&output.stdout).into_owned()
+        + &String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(code), "{args:?}: {said}");
     let said = said.to_lowercase();
-    assert!(!said.contains("canary") && !said.contains("y2fuyx") && !said.contains("q2fuyx"), "{args:?}: {said}");
+    assert!(
+        !said.contains("canary") && !said.contains("y2fuyx") && !said.contains("q2fuyx"),
+        "{args:?}: {said}"
+    );
     said
 }
 
@@ -44,18 +54,37 @@ fn only_secrets_are_covered() {
     let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
     write("site.yaml", SITE);
     FILES.iter().for_each(|(name, text)| write(name, text));
-    let shows = |said: &str, parts: &[&str]| parts.iter().for_each(|part| assert!(said.contains(part), "{part}: {said}"));
+    let shows = |said: &str, parts: &[&str]| {
+        parts.iter().for_each(|part| assert!(said.contains(part), "{part}: {said}"))
+    };
 
     let new = engine(folder.path(), "Canary-47", 0, &["plan", "-i", "hosts", "--sensitive", "pin"]);
     shows(
         &new,
-        &["+colour = green\n      +pin = (sensitive)\n      +mail = (sensitive)\n", "[(sensitive)] [open] (sensitive) (sensitive)"],
+        &[
+            "+colour = green\n      +pin = (sensitive)\n      +mail = (sensitive)\n",
+            "[(sensitive)] [open] (sensitive) (sensitive)",
+        ],
     );
-    assert_eq!(new.matches("colour = green").count(), 2, "where a secret decides, and with `no_log`, nothing is shown: {new}");
-    engine(folder.path(), "Canary-47", 0, &["apply", "--yes", "--diff", "-i", "hosts", "--sensitive", "pin"]);
+    assert_eq!(
+        new.matches("colour = green").count(),
+        2,
+        "where a secret decides, and with `no_log`, nothing is shown: {new}"
+    );
+    engine(
+        folder.path(),
+        "Canary-47",
+        0,
+        &["apply", "--yes", "--diff", "-i", "hosts", "--sensitive", "pin"],
+    );
 
     write("plain.j2", &FILES[1].1.replace("green", "red"));
-    let changed = engine(folder.path(), "Canary-48", 0, &["plan", "--diff", "--out", "plan.json", "-i", "hosts", "--sensitive", "pin"]);
+    let changed = engine(
+        folder.path(),
+        "Canary-48",
+        0,
+        &["plan", "--diff", "--out", "plan.json", "-i", "hosts", "--sensitive", "pin"],
+    );
     // In the old content, it is unknown which lines held a secret.
     shows(
         &changed,

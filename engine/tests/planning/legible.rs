@@ -87,7 +87,8 @@ struct Dice(u64);
 impl Dice {
     fn roll(&mut self, sides: usize) -> usize {
         // Knuth's MMIX generator; its upper bits are the most random.
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        self.0 =
+            self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (self.0 >> 33) as usize % sides
     }
 
@@ -113,7 +114,10 @@ fn assert_inert(what: &str, text: &str) {
         panic!("{what}: {:?}", text[start..].lines().next());
     }
     for line in text.lines() {
-        let command = line.trim_start().strip_prefix("::").is_some_and(|rest| rest.starts_with(char::is_alphabetic) && rest.contains("::"));
+        let command = line
+            .trim_start()
+            .strip_prefix("::")
+            .is_some_and(|rest| rest.starts_with(char::is_alphabetic) && rest.contains("::"));
         assert!(!command && !line.contains("##[") && !line.contains("##vso["), "{what}: {line:?}");
     }
 }
@@ -121,11 +125,25 @@ fn assert_inert(what: &str, text: &str) {
 fn plan(name: &str, content: &str) -> Plan {
     let field = |name: &str, diff: Option<String>, after: &str| {
         let after = if diff.is_some() { Value::Null } else { after.into() };
-        PlannedField { name: name.into(), before: Value::Null, after, diff, partial: None, seal: None }
+        PlannedField {
+            name: name.into(),
+            before: Value::Null,
+            after,
+            diff,
+            partial: None,
+            seal: None,
+        }
     };
     let diff = content.split('\n').map(|line| format!("+{line}\n")).collect();
     let fields = vec![field("content", Some(diff), ""), field(name, None, name)];
-    let change = PlannedChange { action: Action::Update, kind: name.into(), name: name.into(), fields, needed: false, brought_by: None };
+    let change = PlannedChange {
+        action: Action::Update,
+        kind: name.into(),
+        name: name.into(),
+        fields,
+        needed: false,
+        brought_by: None,
+    };
     let row = |failed| Row {
         status: if failed { Status::Failed } else { Status::Ok },
         changed: Changed::Yes,
@@ -143,30 +161,48 @@ fn plan(name: &str, content: &str) -> Plan {
         register: None,
         hosts: [(name.to_owned(), row(failed))].into_iter().collect(),
     };
-    let play = PlannedPlay { name: name.into(), hosts: vec![name.into()], tasks: vec![task(false), task(true)], ..PlannedPlay::default() };
+    let play = PlannedPlay {
+        name: name.into(),
+        hosts: vec![name.into()],
+        tasks: vec![task(false), task(true)],
+        ..PlannedPlay::default()
+    };
     Plan { plays: vec![play], warnings: vec![name.into()], ..Plan::default() }
 }
 
 fn seeds(many: u64) -> Vec<u64> {
-    std::env::var("ENGINE_SEED").map_or_else(|_| (0..many).collect(), |seed| vec![seed.parse().unwrap()])
+    std::env::var("ENGINE_SEED")
+        .map_or_else(|_| (0..many).collect(), |seed| vec![seed.parse().unwrap()])
 }
 
 /// Returns the visible text of Markdown, and asserts that it contains only text, code and the
 /// program's own markup.
 fn visible_text(text: &str) -> String {
-    let options = Options::ENABLE_TABLES | Options::ENABLE_STRIKETHROUGH | Options::ENABLE_TASKLISTS;
+    let options =
+        Options::ENABLE_TABLES | Options::ENABLE_STRIKETHROUGH | Options::ENABLE_TASKLISTS;
     let own = ["<!-- engine plan -->", "<details><summary>", "</details>"];
     let mut seen = String::new();
     for event in Parser::new_ext(text, options) {
         match event {
             Event::Start(
-                Tag::Link { .. } | Tag::Image { .. } | Tag::Emphasis | Tag::Strikethrough | Tag::Table(_) | Tag::FootnoteDefinition(_),
+                Tag::Link { .. }
+                | Tag::Image { .. }
+                | Tag::Emphasis
+                | Tag::Strikethrough
+                | Tag::Table(_)
+                | Tag::FootnoteDefinition(_),
             ) => {
                 panic!("it acts: {event:?} in\n{text}")
             }
             Event::Html(html) | Event::InlineHtml(html) => {
-                assert!(own.iter().any(|own| html.starts_with(own)) || html.trim().is_empty(), "{html:?} in\n{text}");
-                assert!(!html.contains("<script") && html.matches("<details").count() < 2, "{html}");
+                assert!(
+                    own.iter().any(|own| html.starts_with(own)) || html.trim().is_empty(),
+                    "{html:?} in\n{text}"
+                );
+                assert!(
+                    !html.contains("<script") && html.matches("<details").count() < 2,
+                    "{html}"
+                );
             }
             Event::Text(part) | Event::Code(part) => seen.push_str(&part),
             _ => {}
@@ -181,26 +217,42 @@ fn plans_show_everything_and_nothing_acts() {
         let mut dice = Dice(seed);
         // Short enough not to be truncated.
         let name: String = dice.text(8).chars().take(50).collect();
-        let (name, content) = (if name.trim().is_empty() { "x".into() } else { name }, dice.text(40));
+        let (name, content) =
+            (if name.trim().is_empty() { "x".into() } else { name }, dice.text(40));
         let plan = plan(&name, &content);
         let style = text::Style { paint: Paint { colour: false }, width: usize::MAX, all: false };
         let text = text::styled(&plan, style);
         assert_inert("text", &text);
         let lines = content.split('\n');
         // Short single-line content is shown next to the file name.
-        let shown = |line: &str| [format!("      +{line}\n"), format!("\"{line}\"")].iter().any(|shown| original(&text).contains(shown));
+        let shown = |line: &str| {
+            [format!("      +{line}\n"), format!("\"{line}\"")]
+                .iter()
+                .any(|shown| original(&text).contains(shown))
+        };
         assert!(lines.clone().all(shown), "seed {seed}: {content:?} in\n{text}");
-        assert!(original(&text).contains(&format!("  # {name} ({name})\n")), "seed {seed}: {name:?} in\n{text}");
+        assert!(
+            original(&text).contains(&format!("  # {name} ({name})\n")),
+            "seed {seed}: {name:?} in\n{text}"
+        );
 
         let comment = markdown::render(&plan, 65_000);
         assert_inert("markdown", &comment);
         let seen = visible_text(&comment);
-        assert!(lines.clone().all(|line| original(&seen).contains(&format!("+{line}\n"))), "seed {seed}: {content:?} in\n{comment}");
+        assert!(
+            lines.clone().all(|line| original(&seen).contains(&format!("+{line}\n"))),
+            "seed {seed}: {content:?} in\n{comment}"
+        );
         assert!(original(&seen).contains(&name), "seed {seed}: {name:?} in\n{comment}");
 
-        let page = html::Page { plan: &plan, about: name.clone(), graph: None, timeline: None }.render();
+        let page =
+            html::Page { plan: &plan, about: name.clone(), graph: None, timeline: None }.render();
         assert_inert("html", &page);
-        assert_eq!((page.matches("<script").count(), page.matches("</script").count()), (2, 2), "seed {seed}");
+        assert_eq!(
+            (page.matches("<script").count(), page.matches("</script").count()),
+            (2, 2),
+            "seed {seed}"
+        );
         let data = page.split("id=\"data\">").nth(1).unwrap().split("</script>").next().unwrap();
         let data: serde_json::Value = serde_json::from_str(data).unwrap();
         assert_eq!(original(data["tasks"][0]["n"].as_str().unwrap()), name, "seed {seed}");
@@ -209,11 +261,21 @@ fn plans_show_everything_and_nothing_acts() {
 
         let report = junit::render(&plan);
         assert_inert("junit", &report);
-        let plain = [("&#10;", "\n"), ("&#9;", "\t"), ("&lt;", "<"), ("&gt;", ">"), ("&quot;", "\""), ("&amp;", "&")];
+        let plain = [
+            ("&#10;", "\n"),
+            ("&#9;", "\t"),
+            ("&lt;", "<"),
+            ("&gt;", ">"),
+            ("&quot;", "\""),
+            ("&amp;", "&"),
+        ];
         let tags = report.matches('<').count();
         assert_eq!(tags, 12, "seed {seed}: {report}");
         let text = plain.iter().fold(report, |text, (escaped, c)| text.replace(escaped, c));
-        assert!(original(&text).contains(&format!("testcase name=\"{name} ({name})\"")), "seed {seed}: {name:?} in {text}");
+        assert!(
+            original(&text).contains(&format!("testcase name=\"{name} ({name})\"")),
+            "seed {seed}: {name:?} in {text}"
+        );
 
         let saved = Saved {
             format: FORMAT.into(),
@@ -232,7 +294,11 @@ fn plans_show_everything_and_nothing_acts() {
         let text = saved.text();
         assert_inert("json", &text);
         let back: Saved = serde_json::from_str(&text).unwrap();
-        assert_eq!((&back.program, &back.plan.plays[0].tasks[0].name), (&name, &name), "seed {seed}");
+        assert_eq!(
+            (&back.program, &back.plan.plays[0].tasks[0].name),
+            (&name, &name),
+            "seed {seed}"
+        );
         assert!(!back.is_edited(), "seed {seed}");
     }
 }
@@ -240,8 +306,14 @@ fn plans_show_everything_and_nothing_acts() {
 /// Runs a program and returns its stdout followed by its stderr.
 fn said(folder: &Path, program: &Path, args: &[&str]) -> String {
     let mut command = Command::new(program);
-    command.args(args).current_dir(folder).env_clear().env("PATH", std::env::var_os("PATH").unwrap()).env("HOME", folder);
-    let output = command.env("XDG_STATE_HOME", folder.join(".state")).stdin(Stdio::null()).output().unwrap();
+    command
+        .args(args)
+        .current_dir(folder)
+        .env_clear()
+        .env("PATH", std::env::var_os("PATH").unwrap())
+        .env("HOME", folder);
+    let output =
+        command.env("XDG_STATE_HOME", folder.join(".state")).stdin(Stdio::null()).output().unwrap();
     String::from_utf8(output.stdout).unwrap() + &String::from_utf8(output.stderr).unwrap()
 }
 
@@ -252,7 +324,8 @@ fn no_command_lets_anything_act() {
         let mut dice = Dice(seed);
         let folder = tempfile::tempdir().unwrap();
         let at = |name: &str| folder.path().join(name);
-        let (name, content) = (dice.text(8).replace('\0', ""), dice.text(60) + "\u{1b}[8m\u{9b}1A\rend\n");
+        let (name, content) =
+            (dice.text(8).replace('\0', ""), dice.text(60) + "\u{1b}[8m\u{9b}1A\rend\n");
         let site = serde_json::json!([{"name": name, "hosts": "all", "gather_facts": false, "tasks": [
             {"name": name, "copy": {"src": "said", "dest": "{{ playbook_dir }}/out"}},
             {"name": name, "command": "cat said", "args": {"chdir": "{{ playbook_dir }}"}, "register": "r"},
@@ -290,18 +363,30 @@ fn no_command_lets_anything_act() {
         shown(engine, &["apply", "--yes", "-vv", "--diff", "-i", "hosts"]);
         shown(engine, &["drift", "-i", "hosts"]);
         std::fs::write(at("out"), "another\u{202e}\n").unwrap();
-        for args in
-            [&["drift", "-i", "hosts", "--format", "json"][..], &["history", "-i", "hosts", "--json"], &["inventory", "-i", "hosts"]]
-        {
+        for args in [
+            &["drift", "-i", "hosts", "--format", "json"][..],
+            &["history", "-i", "hosts", "--json"],
+            &["inventory", "-i", "hosts"],
+        ] {
             let said = shown(engine, args);
-            assert!(serde_json::from_str::<serde_json::Value>(said.split("\n\n").next().unwrap()).is_ok(), "{args:?}: {said}");
+            assert!(
+                serde_json::from_str::<serde_json::Value>(said.split("\n\n").next().unwrap())
+                    .is_ok(),
+                "{args:?}: {said}"
+            );
         }
         shown(engine, &["history", "-i", "hosts"]);
         shown(engine, &["graph", "-i", "hosts"]);
         shown(engine, &["check", "-i", "hosts"]);
-        for args in [["run", "-i", "hosts", "all", "cat said"], ["run", "-i", "hosts", "all", "cat said >&2; false"]] {
+        for args in [
+            ["run", "-i", "hosts", "all", "cat said"],
+            ["run", "-i", "hosts", "all", "cat said >&2; false"],
+        ] {
             let said = shown(engine, &args);
-            assert!(original(&said).contains(content.trim_end_matches('\n')), "seed {seed}: {content:?} in\n{said}");
+            assert!(
+                original(&said).contains(content.trim_end_matches('\n')),
+                "seed {seed}: {content:?} in\n{said}"
+            );
         }
         shown(&at("ansible"), &["-i", "hosts", "all", "-a", "cat said", "-o"]);
     }

@@ -28,7 +28,8 @@ const SITE: &str = r#"
       loop: [y, z]
 "#;
 
-const ONE: &str = "- copy: {dest: \"{{ playbook_dir }}/{{ inventory_hostname }}-{{ item }}\", content: x}\n";
+const ONE: &str =
+    "- copy: {dest: \"{{ playbook_dir }}/{{ inventory_hostname }}-{{ item }}\", content: x}\n";
 
 struct Site(tempfile::TempDir);
 
@@ -43,24 +44,42 @@ impl Site {
         };
         let mut names = hosts.to_vec();
         names.sort_unstable();
-        let vars = |host: &&str| (host.to_string(), serde_json::json!({"ansible_connection": "local", "sites": sites(host)}));
+        let vars = |host: &&str| {
+            (
+                host.to_string(),
+                serde_json::json!({"ansible_connection": "local", "sites": sites(host)}),
+            )
+        };
         let vars: serde_json::Map<String, serde_json::Value> = names.iter().map(vars).collect();
-        std::fs::write(path.join("list"), serde_json::json!({"all": {"hosts": names}, "_meta": {"hostvars": vars}}).to_string()).unwrap();
+        std::fs::write(
+            path.join("list"),
+            serde_json::json!({"all": {"hosts": names}, "_meta": {"hostvars": vars}}).to_string(),
+        )
+        .unwrap();
         let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-        command.args(args).current_dir(path).env_clear().env("PATH", std::env::var_os("PATH").unwrap());
+        command
+            .args(args)
+            .current_dir(path)
+            .env_clear()
+            .env("PATH", std::env::var_os("PATH").unwrap());
         command.env("HOME", path).env("XDG_STATE_HOME", path.join(".state"));
         for (number, host) in hosts.iter().enumerate() {
             command.env(format!("DELAY_{host}"), format!("0.{}", number * 3));
         }
         let output = command.output().unwrap();
-        let said = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
+        let said = String::from_utf8_lossy(&output.stdout).into_owned()
+            + &String::from_utf8_lossy(&output.stderr);
         (output.status.code().unwrap(), said)
     }
 
     /// Counts the files created for `host`.
     fn made(&self, host: &str) -> usize {
-        let names = std::fs::read_dir(self.0.path()).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
-        names.filter(|name| name.starts_with(&format!("{host}-")) && !name.ends_with("fails")).count()
+        let names = std::fs::read_dir(self.0.path())
+            .unwrap()
+            .map(|entry| entry.unwrap().file_name().into_string().unwrap());
+        names
+            .filter(|name| name.starts_with(&format!("{host}-")) && !name.ends_with("fails"))
+            .count()
     }
 }
 
@@ -75,16 +94,28 @@ fn whoever_is_missing_keeps_no_other_from_what_was_reviewed() {
         (&all, &["b", "c", "a"], "a", 3, [0, 5, 5]),
     ] {
         let site = Site(tempfile::tempdir().unwrap());
-        for (name, text) in [("site.yaml", SITE), ("one.yaml", ONE), ("hosts", "#!/bin/sh\nexec cat \"${0%/*}/list\"\n")] {
+        for (name, text) in [
+            ("site.yaml", SITE),
+            ("one.yaml", ONE),
+            ("hosts", "#!/bin/sh\nexec cat \"${0%/*}/list\"\n"),
+        ] {
             std::fs::write(site.0.path().join(name), text).unwrap();
         }
-        std::fs::set_permissions(site.0.path().join("hosts"), std::fs::Permissions::from_mode(0o755)).unwrap();
+        std::fs::set_permissions(
+            site.0.path().join("hosts"),
+            std::fs::Permissions::from_mode(0o755),
+        )
+        .unwrap();
         let (planning, said) = site.engine(planned, &["plan", "-i", "hosts", "--out", "plan.json"]);
         assert_eq!(planning, 0, "{said}");
         if !fails.is_empty() {
             std::fs::write(site.0.path().join(format!("{fails}-fails")), "").unwrap();
         }
         let (ended, said) = site.engine(applied, &["apply", "--yes", "plan.json"]);
-        assert_eq!((ended, all.map(|host| site.made(host))), (code, made), "{planned:?} {applied:?}: {said}");
+        assert_eq!(
+            (ended, all.map(|host| site.made(host))),
+            (code, made),
+            "{planned:?} {applied:?}: {said}"
+        );
     }
 }

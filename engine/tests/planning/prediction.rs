@@ -21,7 +21,9 @@ fn plan_and_apply(project: &Project) -> String {
 
 #[test]
 fn tasks_that_check_mode_skips_are_planned() {
-    let project = Project::with_tasks("\n    - {copy: {dest: linked, content: text}, when: not ansible_check_mode}");
+    let project = Project::with_tasks(
+        "\n    - {copy: {dest: linked, content: text}, when: not ansible_check_mode}",
+    );
     assert!(plan_and_apply(&project).contains("+ file linked"));
 }
 
@@ -45,7 +47,10 @@ fn a_plan_executes_nothing_that_check_mode_would_not() {
     ] {
         let project = Project::with_tasks(&format!("\n    - {tasks}"));
         project.write("included.yaml", "- {command: touch executed, check_mode: false}");
-        project.write("library/careless", "#!/bin/sh\n# WANT_JSON check_mode\ntouch executed; echo '{}'");
+        project.write(
+            "library/careless",
+            "#!/bin/sh\n# WANT_JSON check_mode\ntouch executed; echo '{}'",
+        );
         project.write("library/detect", DETECT_MODULE);
         let plan = project.run(0, "plan --out plan.json");
         assert!(!project.path("executed").exists(), "{tasks}\n{plan}");
@@ -78,22 +83,30 @@ fn volatile_values_are_gaps_in_the_text() {
         "ansible_uptime_seconds",
         "ansible_facts.memory_mb.real.free",
     ] {
-        let project =
-            Project::with_tasks(&format!("\n    - setup:\n    - copy: {{dest: out, content: \"a = {{{{ {value} }}}}\\nb = 2\\n\"}}"));
+        let project = Project::with_tasks(&format!(
+            "\n    - setup:\n    - copy: {{dest: out, content: \"a = {{{{ {value} }}}}\\nb = 2\\n\"}}"
+        ));
         let plan = plan_and_apply(&project);
-        assert!(plan.contains("+a = (known after apply)\n") && plan.contains("+b = 2\n"), "{value}\n{plan}");
+        assert!(
+            plan.contains("+a = (known after apply)\n") && plan.contains("+b = 2\n"),
+            "{value}\n{plan}"
+        );
     }
 }
 
 #[test]
 fn seeded_and_fixed_values_stay_certain() {
-    let project = Project::with_tasks("\n    - copy: {dest: out, content: \"{{ 1 | random(seed='a') }} {{ '%Y' | strftime(86400) }}\"}");
+    let project = Project::with_tasks(
+        "\n    - copy: {dest: out, content: \"{{ 1 | random(seed='a') }} {{ '%Y' | strftime(86400) }}\"}",
+    );
     assert!(plan_and_apply(&project).contains("content \"0 1970\""));
 }
 
 #[test]
 fn a_touched_file_may_be_used_between_plan_and_apply() {
-    let project = Project::with_tasks("\n    - file: {path: log, state: touch}\n    - file: {path: lock, state: touch}");
+    let project = Project::with_tasks(
+        "\n    - file: {path: log, state: touch}\n    - file: {path: lock, state: touch}",
+    );
     project.write("log", "");
     assert!(project.run(0, "plan --out plan.json").contains("modified (known after apply)"));
     project.write("log", "an entry\n");
@@ -106,7 +119,11 @@ fn queries_see_earlier_tasks_or_are_unknown() {
         ("{stat: {path: dir/new.fact}, check_mode: false, register: r}", "r.stat.exists", "True"),
         ("{find: {paths: dir}, register: r}", "r.matched", "1"),
         ("{shell: 'touch dir/more'}\n    - {find: {paths: dir}, register: r}", "r.matched", "2"),
-        ("{shell: 'ls {{ playbook_dir }}/dir | wc -l', check_mode: false, changed_when: false, register: r}", "r.stdout", "1"),
+        (
+            "{shell: 'ls {{ playbook_dir }}/dir | wc -l', check_mode: false, changed_when: false, register: r}",
+            "r.stdout",
+            "1",
+        ),
         ("{setup: {fact_path: dir, filter: ansible_local}}", "ansible_local.new.size", "3"),
         ("{ping: }", "lookup('pipe', 'cat dir/new.fact | wc -c')", "11"),
     ] {
@@ -143,7 +160,9 @@ fn tasks_that_depend_on_a_failure_are_listed_and_run() {
 
 #[test]
 fn a_rescue_is_listed_only_if_its_block_does_something() {
-    let project = Project::with_tasks("\n    - {block: [copy: {dest: new, content: text}], rescue: [file: {path: new, state: absent}]}");
+    let project = Project::with_tasks(
+        "\n    - {block: [copy: {dest: new, content: text}], rescue: [file: {path: new, state: absent}]}",
+    );
     assert!(plan_and_apply(&project).contains("? file new"));
     project.run(0, "plan --detailed-exitcode");
 }
@@ -157,7 +176,8 @@ fn each_run_of_a_handler_has_its_own_entry() {
   handlers: [{name: Count, shell: echo ran >> count}]";
     let project = Project::new(&[("site.yaml", site)]);
     let plan = plan_and_apply(&project);
-    let entries: Vec<&str> = plan.lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next()).collect();
+    let entries: Vec<&str> =
+        plan.lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next()).collect();
     assert_eq!((entries, project.lines("count").len()), (vec!["+", "!", "+", "!"], 2), "{plan}");
 }
 
@@ -188,8 +208,9 @@ fn a_background_job_is_planned_and_awaited() {
 
 #[test]
 fn what_the_plan_itself_changes_does_not_make_it_stale() {
-    let project =
-        Project::with_tasks("\n    - {file: {path: work, state: directory}, check_mode: false}\n    - copy: {dest: work/a, content: text}");
+    let project = Project::with_tasks(
+        "\n    - {file: {path: work, state: directory}, check_mode: false}\n    - copy: {dest: work/a, content: text}",
+    );
     plan_and_apply(&project);
 }
 
@@ -203,14 +224,23 @@ fn only_a_related_command_casts_doubt_on_a_file() {
     - file: {path: never, state: absent}",
     );
     let plan = project.run(0, "plan");
-    assert!(plan.contains("+ file shop.conf [1]") && plan.contains("+ file motd  ") && !plan.contains("never"), "{plan}");
-    assert!(plan.contains("2 of 3 entries are certain (66 %); 1 may already be done by then."), "{plan}");
+    assert!(
+        plan.contains("+ file shop.conf [1]")
+            && plan.contains("+ file motd  ")
+            && !plan.contains("never"),
+        "{plan}"
+    );
+    assert!(
+        plan.contains("2 of 3 entries are certain (66 %); 1 may already be done by then."),
+        "{plan}"
+    );
 }
 
 #[test]
 fn a_file_with_hidden_content_applies() {
-    let project =
-        Project::with_tasks("\n    - {htpasswd: {path: users, name: '{{ item }}', password: x, hash_scheme: ldap_sha1}, loop: [a, b]}");
+    let project = Project::with_tasks(
+        "\n    - {htpasswd: {path: users, name: '{{ item }}', password: x, hash_scheme: ldap_sha1}, loop: [a, b]}",
+    );
     assert!(!plan_and_apply(&project).contains("{SHA}"));
 }
 
@@ -241,7 +271,9 @@ fn attributes_of_a_directory_that_an_installer_may_create_are_not_guessed() {
 fn a_command_that_cannot_start_fails_in_the_apply_as_planned() {
     for task in ["command: no-such-program status", "shell: {cmd: 'true', chdir: missing}"] {
         for tolerance in ["failed_when: false, changed_when: false", "ignore_errors: true"] {
-            let project = Project::with_tasks(&format!("\n    - {{{task}, {tolerance}}}\n    - copy: {{dest: after, content: text}}"));
+            let project = Project::with_tasks(&format!(
+                "\n    - {{{task}, {tolerance}}}\n    - copy: {{dest: after, content: text}}"
+            ));
             plan_and_apply(&project);
             assert!(project.path("after").exists(), "{task}, {tolerance}");
         }
@@ -267,7 +299,8 @@ fn parent_directories_that_an_installer_may_not_create_are_listed() {
 fn a_nested_include_is_found_beside_the_template_of_the_task() {
     let project = Project::with_tasks("\n    - template: {src: nginx/site.j2, dest: out}");
     project.write("templates/nginx/site.j2", "{% include 'inc/http.j2' %}");
-    project.write("templates/nginx/inc/http.j2", "{% include 'inc/log.j2' %} {% include 'both.j2' %}");
+    project
+        .write("templates/nginx/inc/http.j2", "{% include 'inc/log.j2' %} {% include 'both.j2' %}");
     project.write("templates/nginx/inc/log.j2", "log");
     project.write("templates/nginx/both.j2", "outer");
     project.write("templates/nginx/inc/both.j2", "inner");

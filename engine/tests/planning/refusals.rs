@@ -35,12 +35,21 @@ fn every_kind_of_task_is_refused_before_it_acts() {
         "{marker: {path: marker}}",
         "{block: [{copy: {dest: marker, content: ''}}], rescue: [{file: {path: stray, state: absent}}]}",
     ] {
-        let project = Project::with_tasks(&format!("{TAMPER}\n    - {task}\n    - copy: {{dest: last, content: reviewed}}"));
-        [("marker", ""), ("done", ""), ("library/marker.py", MARKER_MODULE)].iter().for_each(|(name, text)| project.write(name, text));
+        let project = Project::with_tasks(&format!(
+            "{TAMPER}\n    - {task}\n    - copy: {{dest: last, content: reviewed}}"
+        ));
+        [("marker", ""), ("done", ""), ("library/marker.py", MARKER_MODULE)]
+            .iter()
+            .for_each(|(name, text)| project.write(name, text));
         project.run(0, "plan --out plan.json");
         let output = project.run(5, "apply plan.json");
-        assert!(output.contains("was stopped before a change that is not in the plan"), "{task}\n{output}");
-        let entries = std::fs::read_dir(project.path(".")).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
+        assert!(
+            output.contains("was stopped before a change that is not in the plan"),
+            "{task}\n{output}"
+        );
+        let entries = std::fs::read_dir(project.path("."))
+            .unwrap()
+            .map(|entry| entry.unwrap().file_name().into_string().unwrap());
         let mut names: Vec<String> = entries.filter(|name| !name.starts_with('.')).collect();
         names.sort();
         assert_eq!(names, ["library", "plan.json", "site.yaml", "stray"], "{task}\n{output}");
@@ -67,8 +76,13 @@ fn a_task_that_may_run_is_allowed_only_for_the_path_that_was_shown() {
 
 #[test]
 fn an_external_module_is_approved_with_its_arguments() {
-    let project = Project::with_tasks("\n    - marker: {path: \"{{ lookup('env', 'FILE') }}\"}\n      when: true");
-    project.write("library/marker.py", "#!/bin/sh\n. \"$1\"; touch \"$path\"; echo '{\"changed\": true}'\n");
+    let project = Project::with_tasks(
+        "\n    - marker: {path: \"{{ lookup('env', 'FILE') }}\"}\n      when: true",
+    );
+    project.write(
+        "library/marker.py",
+        "#!/bin/sh\n. \"$1\"; touch \"$path\"; echo '{\"changed\": true}'\n",
+    );
     project.run_with(0, "plan --out plan.json", &[("FILE", "reviewed")]);
     project.run_with(5, "apply plan.json", &[("FILE", "other")]);
     assert!(!project.path("other").exists());
@@ -96,8 +110,13 @@ fn a_handler_runs_no_more_often_than_was_reviewed() {
 fn commands_that_report_no_change_are_listed_but_not_counted() {
     let project = Project::with_tasks("\n    - {command: touch hidden, changed_when: false}");
     let plan = project.run(0, "plan --detailed-exitcode --out plan.json");
-    for output in [plan, project.run(0, "show plan.json"), project.run(0, "show plan.json --format markdown")] {
-        assert!(output.contains("no changes") && output.contains("! command touch hidden"), "{output}");
+    for output in
+        [plan, project.run(0, "show plan.json"), project.run(0, "show plan.json --format markdown")]
+    {
+        assert!(
+            output.contains("no changes") && output.contains("! command touch hidden"),
+            "{output}"
+        );
     }
 }
 
@@ -111,14 +130,20 @@ fn the_apply_of_a_failed_plan_ends_where_the_plan_did() {
     - copy: {dest: after, content: text}",
     );
     let plan = project.run(3, "plan --out plan.json");
-    assert!(plan.contains("Saved, but the plan failed") && !plan.contains("does exactly this"), "{plan}");
+    assert!(
+        plan.contains("Saved, but the plan failed") && !plan.contains("does exactly this"),
+        "{plan}"
+    );
     project.run(5, "apply plan.json");
     assert!(project.path("before").exists() && !project.path("after").exists());
 }
 
 #[test]
 fn a_plan_that_reached_no_host_says_so() {
-    let project = Project::new(&[("site.yaml", "- hosts: all\n  tasks: [ping: ]"), ("hosts", "web ansible_host=127.0.0.1 ansible_port=1")]);
+    let project = Project::new(&[
+        ("site.yaml", "- hosts: all\n  tasks: [ping: ]"),
+        ("hosts", "web ansible_host=127.0.0.1 ansible_port=1"),
+    ]);
     let plan = project.run(4, "plan -i hosts --out plan.json");
     assert!(plan.contains("Saved, but the plan reached no host"), "{plan}");
 }
@@ -127,10 +152,21 @@ fn a_plan_that_reached_no_host_says_so() {
 /// are now "known after apply".
 #[test]
 fn a_plan_of_the_second_release_is_applied() {
-    let fixture = |name: &str| std::fs::read_to_string(format!("{}/tests/released/c0b52f9c/{name}", env!("CARGO_MANIFEST_DIR"))).unwrap();
-    let project = Project::new(&[("site.yaml", &fixture("site.yaml")), ("plan.json", &fixture("plan.json"))]);
+    let fixture = |name: &str| {
+        std::fs::read_to_string(format!(
+            "{}/tests/released/c0b52f9c/{name}",
+            env!("CARGO_MANIFEST_DIR")
+        ))
+        .unwrap()
+    };
+    let project =
+        Project::new(&[("site.yaml", &fixture("site.yaml")), ("plan.json", &fixture("plan.json"))]);
     ["epoch", "log", "old"].iter().for_each(|name| project.write(name, "before\n"));
     let output = project.run(0, "apply plan.json");
-    assert_eq!((project.lines("epoch"), project.lines("log")), (vec!["1970".into()], vec!["before".into(), "looked".into()]), "{output}");
+    assert_eq!(
+        (project.lines("epoch"), project.lines("log")),
+        (vec!["1970".into()], vec!["before".into(), "looked".into()]),
+        "{output}"
+    );
     assert!(!project.path("old").exists() && project.path("handled").exists(), "{output}");
 }

@@ -34,15 +34,26 @@ impl Site {
         let bin = Path::new(env!("CARGO_BIN_EXE_engine")).parent().unwrap();
         let path = format!("{}:{}", bin.display(), std::env::var("PATH").unwrap());
         let mut command = Command::new("bash");
-        command.args(["-c", line]).current_dir(self.path()).env_clear().env("PATH", path).env("HOME", self.path());
-        let output = command.env("XDG_STATE_HOME", self.path().join(".state")).stdin(Stdio::null()).output().unwrap();
-        let said = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
+        command
+            .args(["-c", line])
+            .current_dir(self.path())
+            .env_clear()
+            .env("PATH", path)
+            .env("HOME", self.path());
+        let output = command
+            .env("XDG_STATE_HOME", self.path().join(".state"))
+            .stdin(Stdio::null())
+            .output()
+            .unwrap();
+        let said = String::from_utf8_lossy(&output.stdout).into_owned()
+            + &String::from_utf8_lossy(&output.stderr);
         (output.status.code().unwrap(), said)
     }
 }
 
 fn is_root(what: &str) -> bool {
-    let root = std::fs::metadata("/proc/self").is_ok_and(|own| std::os::unix::fs::MetadataExt::uid(&own) == 0);
+    let root = std::fs::metadata("/proc/self")
+        .is_ok_and(|own| std::os::unix::fs::MetadataExt::uid(&own) == 0);
     if !root {
         eprintln!("not run: {what} needs root");
     }
@@ -108,9 +119,12 @@ fn released_plans_are_applied() {
     for name in ["out", "templates"] {
         std::fs::create_dir(site.path().join(name)).unwrap();
     }
-    for (name, to) in
-        [("site.yaml", "site.yaml"), ("hosts", "hosts"), ("templates/settings.j2", "templates/settings.j2"), ("there", "out/there")]
-    {
+    for (name, to) in [
+        ("site.yaml", "site.yaml"),
+        ("hosts", "hosts"),
+        ("templates/settings.j2", "templates/settings.j2"),
+        ("there", "out/there"),
+    ] {
         site.write(to, &std::fs::read_to_string(from.join(name)).unwrap());
     }
     let plan = std::fs::read_to_string(from.join("plan.json")).unwrap();
@@ -126,7 +140,10 @@ fn released_plans_are_applied() {
     let (code, said) = site.shell("chmod 644 out/there; engine apply --yes plan.json");
     assert_eq!(code, 0, "{said}");
     assert_eq!(site.read("out/b/settings"), "port=8080\nhost=b\nlast=ü\n");
-    assert_eq!((site.read("out/a/seen"), site.read("out/a/counted")), ("port=8080\nhost=a\nlast=ü\n".into(), "once\n".into()));
+    assert_eq!(
+        (site.read("out/a/seen"), site.read("out/a/counted")),
+        ("port=8080\nhost=a\nlast=ü\n".into(), "once\n".into())
+    );
 }
 
 #[test]
@@ -134,12 +151,26 @@ fn files_of_others_decide_nothing_by_themselves() {
     if !is_root("a file of another user") {
         return;
     }
-    let site = Site::new("- hosts: all\n  gather_facts: false\n  tasks: [{command: 'touch {{ playbook_dir }}/ran'}]\n");
-    for (change, why) in [("chown nobody plan.json", "belongs to another user"), ("chmod 666 plan.json", "other users may write")] {
-        let (code, said) = site.shell(&format!("engine plan -i hosts --out plan.json && {change} && engine apply --yes plan.json"));
-        assert!(code == 1 && said.contains(why) && site.read("ran").is_empty() && !site.path().join("ran").exists(), "{said}");
+    let site = Site::new(
+        "- hosts: all\n  gather_facts: false\n  tasks: [{command: 'touch {{ playbook_dir }}/ran'}]\n",
+    );
+    for (change, why) in [
+        ("chown nobody plan.json", "belongs to another user"),
+        ("chmod 666 plan.json", "other users may write"),
+    ] {
+        let (code, said) = site.shell(&format!(
+            "engine plan -i hosts --out plan.json && {change} && engine apply --yes plan.json"
+        ));
+        assert!(
+            code == 1
+                && said.contains(why)
+                && site.read("ran").is_empty()
+                && !site.path().join("ran").exists(),
+            "{said}"
+        );
     }
-    let (code, said) = site.shell("cp plan.json own.json; chmod 600 own.json; engine apply --yes own.json");
+    let (code, said) =
+        site.shell("cp plan.json own.json; chmod 600 own.json; engine apply --yes own.json");
     assert!(code == 0 && site.path().join("ran").exists(), "{said}");
     // A playbook is not picked up implicitly from a world-writable directory.
     let (code, said) = site.shell("chmod 1777 .; engine plan -i hosts");
@@ -147,10 +178,16 @@ fn files_of_others_decide_nothing_by_themselves() {
     assert_eq!(site.shell("engine plan -i hosts site.yaml").0, 0);
     // CI systems make their checkouts world-writable, so files that the user owns are accepted.
     assert_eq!(site.shell("chmod 777 .; engine plan -i hosts").0, 0);
-    let (code, said) = site.shell("chown nobody site.yaml; engine plan -i hosts; code=$?; chown 0 site.yaml; exit $code");
+    let (code, said) = site.shell(
+        "chown nobody site.yaml; engine plan -i hosts; code=$?; chown 0 site.yaml; exit $code",
+    );
     assert!(code == 1 && said.contains("anybody may write"), "{said}");
     // Reports and logs do not follow another user's symlink.
-    for line in ["graph -i hosts site.yaml -o link", "plan -i hosts site.yaml --profile=link", "plan -i hosts site.yaml --out link"] {
+    for line in [
+        "graph -i hosts site.yaml -o link",
+        "plan -i hosts site.yaml --profile=link",
+        "plan -i hosts site.yaml --out link",
+    ] {
         let (code, said) =
             site.shell(&format!("echo mine >victim; ln -sfn victim link; chown -h nobody link; engine {line}; grep -x mine victim"));
         assert_eq!(code, 0, "{line}: {said}");
@@ -161,8 +198,9 @@ fn files_of_others_decide_nothing_by_themselves() {
 
 #[test]
 fn lost_output_ends_no_apply_and_is_told_of_results() {
-    let site =
-        Site::new("- hosts: all\n  gather_facts: false\n  tasks: [{command: sleep 0.3}, {command: 'touch {{ playbook_dir }}/ran'}]\n");
+    let site = Site::new(
+        "- hosts: all\n  gather_facts: false\n  tasks: [{command: sleep 0.3}, {command: 'touch {{ playbook_dir }}/ran'}]\n",
+    );
     for (line, done) in [
         ("engine apply --yes -i hosts 2>/dev/full", true),
         ("engine apply --yes -i hosts >&- 2>&-", true),
@@ -188,7 +226,10 @@ fn lost_output_ends_no_apply_and_is_told_of_results() {
     ] {
         for output in [">/dev/full", ">&-"] {
             let (code, said) = site.shell(&format!("engine {command} {output}"));
-            assert!(code == 1 && said.contains("standard output cannot be written"), "{command} {output}: {code} {said}");
+            assert!(
+                code == 1 && said.contains("standard output cannot be written"),
+                "{command} {output}: {code} {said}"
+            );
         }
     }
 }
@@ -213,14 +254,21 @@ fn a_closed_terminal_ends_no_apply() {
 
 #[test]
 fn a_person_is_asked_wherever_output_goes() {
-    let site = Site::new("- hosts: all\n  gather_facts: false\n  tasks: [{command: 'touch {{ playbook_dir }}/ran'}]\n");
+    let site = Site::new(
+        "- hosts: all\n  gather_facts: false\n  tasks: [{command: 'touch {{ playbook_dir }}/ran'}]\n",
+    );
     let answered = |answer: &str, line: &str| {
         let _ = std::fs::remove_file(site.path().join("ran"));
         // `script` runs the command in its own terminal.
-        let (_, said) = site.shell(&format!("(sleep 1; echo {answer}; sleep 4) | script -qec '{line}' /dev/null"));
+        let (_, said) = site
+            .shell(&format!("(sleep 1; echo {answer}; sleep 4) | script -qec '{line}' /dev/null"));
         (said.contains("Apply these changes? Only `yes`"), site.path().join("ran").exists())
     };
-    for line in ["engine apply -i hosts 2>log", "engine apply -i hosts >log 2>&1", "engine apply -i hosts </dev/null"] {
+    for line in [
+        "engine apply -i hosts 2>log",
+        "engine apply -i hosts >log 2>&1",
+        "engine apply -i hosts </dev/null",
+    ] {
         assert_eq!(answered("no", line), (true, false), "{line}");
     }
     assert_eq!(answered("yes", "engine apply -i hosts 2>log"), (true, true));
@@ -241,8 +289,9 @@ fn what_is_typed_at_a_pause_without_echo_is_not_shown() {
     );
     for shown in [true, false] {
         let typist = "until grep -qs Token: screen; do sleep 0.1; done; echo swordfish; until grep -qs 'no changes\\|changed' screen; do sleep 0.1; done";
-        let line =
-            format!("rm -f screen; timeout 60 sh -c \"{typist}\" | script -qfec 'engine apply --yes -i hosts -e shown={shown}' screen");
+        let line = format!(
+            "rm -f screen; timeout 60 sh -c \"{typist}\" | script -qfec 'engine apply --yes -i hosts -e shown={shown}' screen"
+        );
         let (code, said) = site.shell(&line);
         assert_eq!((code, said.contains("swordfish")), (0, shown), "{said}");
     }
@@ -263,7 +312,11 @@ fn tasks_that_undo_each_other_are_named_and_are_no_drift() {
     let (code, said) = site.shell("engine drift -i hosts");
     assert!(code == 0 && said.contains("Drift: none"), "{said}");
     let (code, said) = site.shell("engine plan -i hosts");
-    assert!(code == 0 && said.contains("`copy` (site.yaml:5) and `lineinfile` (site.yaml:6) undo each other"), "{said}");
+    assert!(
+        code == 0
+            && said.contains("`copy` (site.yaml:5) and `lineinfile` (site.yaml:6) undo each other"),
+        "{said}"
+    );
     let (_, said) = site.shell("engine check -i hosts");
     assert!(said.contains("this and copy (site.yaml:5) undo each other"), "{said}");
     site.write("out", "theirs\n");
@@ -286,7 +339,13 @@ fn plans_tell_what_the_playbook_forgives() {
 "#,
     );
     let (code, said) = site.shell("engine plan -i hosts --out plan.json 2>/dev/null");
-    assert!(code == 0 && said.contains("Switch (site.yaml:") && said.contains("rescued: ") && said.contains("no changes."), "{said}");
+    assert!(
+        code == 0
+            && said.contains("Switch (site.yaml:")
+            && said.contains("rescued: ")
+            && said.contains("no changes."),
+        "{said}"
+    );
     for format in ["markdown", "junit", "html", "json"] {
         let (_, said) = site.shell(&format!("engine show plan.json --format {format}"));
         assert!(said.contains("rescued: "), "{format}: {said}");
@@ -306,7 +365,10 @@ fn what_an_ignored_failure_leaves_changed_is_planned() {
 "#,
     );
     let (code, said) = site.shell("engine plan -i hosts --detailed-exitcode");
-    assert!(code == 2 && said.contains("ignored: ") && said.contains("1 to create"), "{code} {said}");
+    assert!(
+        code == 2 && said.contains("ignored: ") && said.contains("1 to create"),
+        "{code} {said}"
+    );
 }
 
 #[test]
@@ -325,7 +387,10 @@ fn what_failed_counts_only_for_what_it_left() {
     );
     site.write("fstab", "# none\n");
     let (_, said) = site.shell("engine apply --yes -i hosts");
-    assert!(said.contains("(1 changed), 1 ignored") && said.contains("+ directory"), "the folder to mount on stays: {said}");
+    assert!(
+        said.contains("(1 changed), 1 ignored") && said.contains("+ directory"),
+        "the folder to mount on stays: {said}"
+    );
     let (_, said) = site.shell("engine apply --yes -i hosts");
     assert!(said.contains("no changes") && site.read("fstab") == "# none\n", "{said}");
 }

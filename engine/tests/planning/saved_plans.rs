@@ -59,13 +59,21 @@ impl Site {
     /// Returns the exit code and output, with anything that varies between runs masked.
     fn engine(&self, args: &[&str]) -> String {
         let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-        command.args(args).current_dir(self.path()).env_clear().env("HOME", "/dev/null").env("PATH", std::env::var_os("PATH").unwrap());
+        command
+            .args(args)
+            .current_dir(self.path())
+            .env_clear()
+            .env("HOME", "/dev/null")
+            .env("PATH", std::env::var_os("PATH").unwrap());
         // Other tests use the same host names, so keep their state separate.
         command.env("XDG_STATE_HOME", self.path().join(".state")).env("USER", "me");
         let output = command.output().unwrap();
-        let said = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
+        let said = String::from_utf8_lossy(&output.stdout).into_owned()
+            + &String::from_utf8_lossy(&output.stderr);
         let machine = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap();
-        let said = said.replace(&self.path().display().to_string(), "[site]").replace(&format!("me@{}", machine.trim()), "me@here");
+        let said = said
+            .replace(&self.path().display().to_string(), "[site]")
+            .replace(&format!("me@{}", machine.trim()), "me@here");
         let times = mask_times(&said);
         format!("exit {}\n{times}", output.status.code().unwrap())
     }
@@ -74,19 +82,29 @@ impl Site {
 /// Replaces timestamps and durations with `T`.
 fn mask_times(said: &str) -> String {
     let word = |word: &str| {
-        let seconds = word.strip_suffix('s').is_some_and(|n| n.contains('.') && n.parse::<f64>().is_ok());
-        let stamp = word.len() >= 20 && word.starts_with("20") && word.contains("T") && word.contains("Z");
+        let seconds =
+            word.strip_suffix('s').is_some_and(|n| n.contains('.') && n.parse::<f64>().is_ok());
+        let stamp =
+            word.len() >= 20 && word.starts_with("20") && word.contains("T") && word.contains("Z");
         if seconds || stamp { "T".to_string() } else { word.to_string() }
     };
-    said.lines().map(|line| line.split(' ').map(word).collect::<Vec<_>>().join(" ")).collect::<Vec<_>>().join("\n")
+    said.lines()
+        .map(|line| line.split(' ').map(word).collect::<Vec<_>>().join(" "))
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
 #[test]
 fn what_was_reviewed_is_applied_once() {
     let site = Site::new();
     let planned = site.engine(&["plan", "-i", "hosts", "--out", "plan.json"]);
-    let planned = planned.strip_suffix("\nSaved: `engine apply plan.json` does exactly this.").unwrap();
-    assert_eq!(site.engine(&["show", "plan.json"]), planned, "what is shown later is what was shown then");
+    let planned =
+        planned.strip_suffix("\nSaved: `engine apply plan.json` does exactly this.").unwrap();
+    assert_eq!(
+        site.engine(&["show", "plan.json"]),
+        planned,
+        "what is shown later is what was shown then"
+    );
     assert_eq!(site.read("out/a/settings"), "No such file or directory (os error 2)");
     let applied = site.engine(&["apply", "plan.json"]);
     assert!(applied.starts_with("exit 0\n"), "{applied}");
@@ -206,7 +224,11 @@ fn what_is_known_of_a_loop_is_held_to() {
     );
     let plan = || site.engine(&["plan", "-i", "hosts", "--out", "plan.json"]);
     let said = plan();
-    assert!(said.contains("+ file [site]/out/one  content \"one\", mode 0644") && said.contains("? copy [site]/out/two"), "{said}");
+    assert!(
+        said.contains("+ file [site]/out/one  content \"one\", mode 0644")
+            && said.contains("? copy [site]/out/two"),
+        "{said}"
+    );
     assert!(site.engine(&["apply", "plan.json"]).starts_with("exit 0"));
     assert_eq!((site.read("out/one"), site.read("out/two")), ("one\n".into(), "two\n".into()));
     std::fs::remove_file(site.path().join("out/one")).unwrap();
@@ -253,7 +275,17 @@ fn changed_inputs_are_refused_before_anything() {
 fn what_stands_on_the_command_line_is_not_kept() {
     let site = Site::new();
     site.write("more.yaml", "extra: more\n");
-    site.engine(&["plan", "-i", "hosts", "-e", "secret=tr0ub4dor", "-e", "@more.yaml", "--out", "plan.json"]);
+    site.engine(&[
+        "plan",
+        "-i",
+        "hosts",
+        "-e",
+        "secret=tr0ub4dor",
+        "-e",
+        "@more.yaml",
+        "--out",
+        "plan.json",
+    ]);
     let text = site.read("plan.json");
     assert!(!text.contains("secret=tr0ub4dor") && text.contains("more.yaml"), "{text}");
     assert_snapshot!(site.engine(&["apply", "plan.json"]), @r"
@@ -284,7 +316,9 @@ fn what_stands_on_the_command_line_is_not_kept() {
 fn secrets_stay_out_of_the_file() {
     let site = Site::new();
     site.write("password", "open sesame");
-    let vault = |args: &[&str]| site.engine(&[&["vault"], args, &["--vault-password-file", "password"]].concat());
+    let vault = |args: &[&str]| {
+        site.engine(&[&["vault"], args, &["--vault-password-file", "password"]].concat())
+    };
     site.write("secrets.yaml", "secret: hunter2hunter2\n");
     assert!(vault(&["encrypt", "secrets.yaml"]).starts_with("exit 0"));
     let with = ["-e", "@secrets.yaml", "--vault-password-file", "password"];
@@ -325,13 +359,19 @@ fn variables_that_are_named_secret_are_shown_nowhere() {
         assert!(!said.to_lowercase().contains("canary"), "{what} shows it:\n{said}");
         assert!(said.contains("(sensitive)"), "{what}:\n{said}");
     };
-    hidden("plan", &site.engine(&["plan", "-vvv", "-i", "hosts", "--sensitive", "pin", "--out", "plan.json"]));
+    hidden(
+        "plan",
+        &site.engine(&["plan", "-vvv", "-i", "hosts", "--sensitive", "pin", "--out", "plan.json"]),
+    );
     hidden("file", &site.read("plan.json"));
     for format in ["text", "json", "markdown", "html"] {
         hidden(format, &site.engine(&["show", "plan.json", "--format", format]));
     }
     assert!(!site.engine(&["show", "plan.json", "--format", "junit"]).contains("canary"));
-    hidden("apply", &site.engine(&["apply", "-vvv", "--diff", "--report", "done.html", "plan.json"]));
+    hidden(
+        "apply",
+        &site.engine(&["apply", "-vvv", "--diff", "--report", "done.html", "plan.json"]),
+    );
     assert!(!site.read("done.html").to_lowercase().contains("canary"));
     assert_eq!(site.read("out/a"), "https://user:canary-4711@example.org\nmore\n");
     assert_eq!(site.read("out/b"), "pin=CANARY-4711\n");
@@ -355,14 +395,21 @@ fn templates_are_shown_but_for_what_depends_on_the_unknown() {
                 {% endif %}\nport = 80\nkey = {{ key }}\nend = {{ looked.stdout_lines | last }}\n";
     site.write("list.j2", list);
     let secret = ["-e", "key=hunter22", "--sensitive", "key"];
-    let planned = site.engine(&[&["plan", "-i", "hosts", "listed.yaml", "--out", "plan.json"], &secret[..]].concat());
+    let planned = site.engine(
+        &[&["plan", "-i", "hosts", "listed.yaml", "--out", "plan.json"], &secret[..]].concat(),
+    );
     let gap = "(known after apply)";
-    let shown = ["name = shop", gap, gap, "port = 80", "key = (sensitive)", &format!("end = {gap}")].map(|line| format!("      +{line}\n"));
+    let shown =
+        ["name = shop", gap, gap, "port = 80", "key = (sensitive)", &format!("end = {gap}")]
+            .map(|line| format!("      +{line}\n"));
     assert!(planned.contains(&shown.concat()) && !planned.contains("hunter22"), "{planned}");
     assert!(!site.read("plan.json").contains("hunter22"));
     let applied = site.engine(&[&["apply", "plan.json"], &secret[..]].concat());
     assert!(applied.starts_with("exit 0\n"), "{applied}");
-    assert_eq!(site.read("out/a.conf"), "name = shop\nserver a\nserver b\nport = 80\nkey = hunter22\nend = b\n");
+    assert_eq!(
+        site.read("out/a.conf"),
+        "name = shop\nserver a\nserver b\nport = 80\nkey = hunter22\nend = b\n"
+    );
 
     // For an existing file, the apply must match the text around the unknown values.
     site.write("list.j2", &list.replace("{{ key }}", "x"));
@@ -384,12 +431,20 @@ fn later_tasks_read_a_large_file_that_the_plan_copies_to_this_machine() {
     - copy: {dest: "{{ copy }}.length", content: "{{ lookup('file', copy, rstrip=false) | length }}"}
     - copy: {src: "{{ copy }}", dest: "{{ copy }}.again"}"#;
     let copy = "{{ playbook_dir }}/out/{{ inventory_hostname }}";
-    site.write("site.yaml", &format!("- hosts: all\n  gather_facts: false\n  vars: {{copy: '{copy}'}}\n  tasks:{tasks}\n"));
+    site.write(
+        "site.yaml",
+        &format!(
+            "- hosts: all\n  gather_facts: false\n  vars: {{copy: '{copy}'}}\n  tasks:{tasks}\n"
+        ),
+    );
     let planned = site.engine(&["plan", "-i", "hosts", "--out", "plan.json"]);
     assert!(planned.contains("\"700000\"") && !planned.contains("known after apply"), "{planned}");
     let applied = site.engine(&["apply", "plan.json"]);
     assert!(applied.starts_with("exit 0\n"), "{applied}");
-    assert!(["out/a.again", "out/b.again"].iter().all(|name| site.read(name) == large) && site.read("out/b.length") == "700000");
+    assert!(
+        ["out/a.again", "out/b.again"].iter().all(|name| site.read(name) == large)
+            && site.read("out/b.length") == "700000"
+    );
 }
 
 #[test]

@@ -34,27 +34,38 @@ fn only_what_is_asked_for_is_planned_and_done() {
     let site = tempfile::tempdir().unwrap();
     let path = |name: &str| site.path().join(name);
     std::fs::write(path("site.yaml"), SITE).unwrap();
-    std::fs::write(path("hosts"), "a ansible_connection=local\nb ansible_connection=local\n").unwrap();
+    std::fs::write(path("hosts"), "a ansible_connection=local\nb ansible_connection=local\n")
+        .unwrap();
     std::fs::create_dir(path("out")).unwrap();
     let engine = |code: i32, args: &[&str]| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-        command.args(args).current_dir(site.path()).env_clear().env("PATH", std::env::var_os("PATH").unwrap()).env("HOME", site.path());
+        command
+            .args(args)
+            .current_dir(site.path())
+            .env_clear()
+            .env("PATH", std::env::var_os("PATH").unwrap())
+            .env("HOME", site.path());
         let output = command
             .env("ANSIBLE_INVENTORY", "hosts")
             .env("XDG_STATE_HOME", site.path().join("state"))
             .stdin(Stdio::null())
             .output()
             .unwrap();
-        let said = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
+        let said = String::from_utf8_lossy(&output.stdout).into_owned()
+            + &String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(code), "{args:?}: {said}");
         said.replace(&site.path().display().to_string(), "")
     };
     let target = |name: &str| format!("a:{}/out/a/{name}", site.path().display());
     let motd = target("etc/motd");
     let plan = engine(0, &["plan", "--target", &motd]);
-    for (shown, is) in
-        [("+ directory /out/a, /out/a/etc", true), ("+ file /out/a/etc/motd", true), ("srv", false), ("port", false), ("raw", false)]
-    {
+    for (shown, is) in [
+        ("+ directory /out/a, /out/a/etc", true),
+        ("+ file /out/a/etc/motd", true),
+        ("srv", false),
+        ("port", false),
+        ("raw", false),
+    ] {
         assert_eq!(plan.contains(shown), is, "{shown}: {plan}");
     }
     assert!(plan.contains("greeted") && plan.contains("1 host"), "{plan}");
@@ -68,10 +79,19 @@ fn only_what_is_asked_for_is_planned_and_done() {
     let said = engine(3, &["apply", "--yes", "--target", &target("etc/said")]);
     assert!(said.contains("depends on said.stdout") && said.contains("`--target a`"), "{said}");
     let plan = engine(0, &["plan", "--target", &target("etc/if")]);
-    assert!(plan.contains("may run: its condition depends on said.") && plan.contains("? copy /out/a/etc/if  #"), "{plan}");
+    assert!(
+        plan.contains("may run: its condition depends on said.")
+            && plan.contains("? copy /out/a/etc/if  #"),
+        "{plan}"
+    );
     let said = engine(3, &["apply", "--yes", "--target", &target("etc/if")]);
-    assert!(said.contains("its condition depends on said.stdout") && said.contains("`--target a`"), "{said}");
-    assert!(engine(0, &["plan", "--target", &target("etc/nothing")]).contains("no task of a is for it"));
+    assert!(
+        said.contains("its condition depends on said.stdout") && said.contains("`--target a`"),
+        "{said}"
+    );
+    assert!(
+        engine(0, &["plan", "--target", &target("etc/nothing")]).contains("no task of a is for it")
+    );
     assert!(engine(1, &["plan", "--target", "c"]).contains("matches no host"));
     assert!(engine(1, &["plan", "--target", "a", "--prune"]).contains("needs the whole"));
     engine(0, &["apply", "--yes", "--target", "b"]);

@@ -24,22 +24,42 @@ fn a_rollout_is_shown_and_ends_where_too_many_are_lost() {
     let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
     write("site.yaml", SITE);
     let away = "ansible_connection=ssh ansible_host=127.0.0.1 ansible_port=1";
-    write("hosts", &format!("[web]\nweb[1:9]\n[web:vars]\nansible_connection=local\n[lost]\nweb3 {away}\n"));
+    write(
+        "hosts",
+        &format!("[web]\nweb[1:9]\n[web:vars]\nansible_connection=local\n[lost]\nweb3 {away}\n"),
+    );
     let engine = |code: i32, args: &[&str]| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-        command.args(args).current_dir(folder.path()).env_clear().env("PATH", std::env::var_os("PATH").unwrap());
-        let output = command.env("HOME", folder.path()).env("XDG_STATE_HOME", folder.path().join("state")).output().unwrap();
-        let said = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
+        command
+            .args(args)
+            .current_dir(folder.path())
+            .env_clear()
+            .env("PATH", std::env::var_os("PATH").unwrap());
+        let output = command
+            .env("HOME", folder.path())
+            .env("XDG_STATE_HOME", folder.path().join("state"))
+            .output()
+            .unwrap();
+        let said = String::from_utf8_lossy(&output.stdout).into_owned()
+            + &String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(code), "{args:?}: {said}");
         said
     };
     let said = engine(0, &["plan", "-i", "hosts", "--limit", "!web3", "--out", "plan.json"]);
     let rule = "more than 40 % of the hosts fail or cannot be reached. Checked by: Listens.";
-    for part in ["Deploy goes in 3 waves\n  1  web1 (canary)\n  2  web2, web[4:6]\n  3  web[7:9]\n", rule] {
+    for part in
+        ["Deploy goes in 3 waves\n  1  web1 (canary)\n  2  web2, web[4:6]\n  3  web[7:9]\n", rule]
+    {
         assert!(said.contains(part), "{part}: {said}");
     }
-    assert!(engine(0, &["show", "plan.json", "--format", "markdown"]).contains("\n1. web1 (canary)\n2. web2, web&#91;4:6&#93;\n"));
-    assert!(engine(0, &["show", "plan.json", "--format", "html"]).contains("<li>web1 (canary)</li><li>web2, web[4:6]</li>"));
+    assert!(
+        engine(0, &["show", "plan.json", "--format", "markdown"])
+            .contains("\n1. web1 (canary)\n2. web2, web&#91;4:6&#93;\n")
+    );
+    assert!(
+        engine(0, &["show", "plan.json", "--format", "html"])
+            .contains("<li>web1 (canary)</li><li>web2, web[4:6]</li>")
+    );
 
     // With one failure in four, the next wave runs. With an unreachable host as well, half of the
     // wave has failed.

@@ -22,7 +22,9 @@ fn items(dice: &mut Dice, marks: &mut usize, depth: usize) -> Vec<Item> {
     let item = |_| match dice.below(if depth < 3 { 5 } else { 3 }) {
         0 => Item::Failure { host: HOSTS[dice.below(2)], kind: dice.below(6) },
         1 | 2 => mark(marks),
-        _ => Item::Block([4, 1, 3].map(|in_four| if dice.below(4) < in_four { items(dice, marks, depth + 1) } else { Vec::new() })),
+        _ => Item::Block([4, 1, 3].map(|in_four| {
+            if dice.below(4) < in_four { items(dice, marks, depth + 1) } else { Vec::new() }
+        })),
     };
     let mut found: Vec<Item> = (0..2).map(item).collect();
     found.push(mark(marks));
@@ -36,7 +38,9 @@ fn mark(marks: &mut usize) -> Item {
 
 fn tasks(items: &[Item]) -> Vec<Value> {
     let task = |item: &Item| match item {
-        Item::Mark(number) => json!({"lineinfile": {"path": "{{ inventory_hostname }}.log", "line": number.to_string(), "create": true}}),
+        Item::Mark(number) => {
+            json!({"lineinfile": {"path": "{{ inventory_hostname }}.log", "line": number.to_string(), "create": true}})
+        }
         Item::Failure { host, kind } => {
             let mut task = match kind {
                 0 => json!({"command": "false"}),
@@ -49,7 +53,9 @@ fn tasks(items: &[Item]) -> Vec<Value> {
             task["when"] = json!(format!("inventory_hostname == '{host}'"));
             task
         }
-        Item::Block([body, rescue, always]) => json!({"block": tasks(body), "rescue": tasks(rescue), "always": tasks(always)}),
+        Item::Block([body, rescue, always]) => {
+            json!({"block": tasks(body), "rescue": tasks(rescue), "always": tasks(always)})
+        }
     };
     items.iter().map(task).collect()
 }
@@ -63,7 +69,8 @@ fn interpret(items: &[Item], host: &str, log: &mut Vec<String>) -> bool {
         }
         Item::Failure { host: failing, .. } => *failing != host,
         Item::Block([body, rescue, always]) => {
-            let succeeded = interpret(body, host, log) || !rescue.is_empty() && interpret(rescue, host, log);
+            let succeeded =
+                interpret(body, host, log) || !rescue.is_empty() && interpret(rescue, host, log);
             interpret(always, host, log) && succeeded
         }
     })
@@ -76,7 +83,11 @@ fn no_task_runs_after_a_failure_that_was_not_rescued() {
         // Every outer block but the last is rescued, so that each host reaches all of them.
         let mut outer = |is_rescued: bool| {
             let body = items(&mut dice, &mut marks, 1);
-            Item::Block([body, if is_rescued { vec![mark(&mut marks)] } else { Vec::new() }, vec![mark(&mut marks)]])
+            Item::Block([
+                body,
+                if is_rescued { vec![mark(&mut marks)] } else { Vec::new() },
+                vec![mark(&mut marks)],
+            ])
         };
         let mut play: Vec<Item> = (0..BLOCKS_PER_PLAYBOOK).map(|_| outer(true)).collect();
         play.extend([outer(false), Item::Mark(0)]);
@@ -87,7 +98,10 @@ fn no_task_runs_after_a_failure_that_was_not_rescued() {
         });
 
         let project = Project::new(&[("site.yaml", &serde_json::to_string_pretty(&site).unwrap())]);
-        project.run(if expected.iter().all(|(succeeded, _)| *succeeded) { 0 } else { 3 }, "apply --yes -c local -i a,b,");
+        project.run(
+            if expected.iter().all(|(succeeded, _)| *succeeded) { 0 } else { 3 },
+            "apply --yes -c local -i a,b,",
+        );
         for (host, (_, log)) in HOSTS.iter().zip(expected) {
             assert_eq!(project.lines(&format!("{host}.log")), log, "seed {seed}, host {host}");
         }

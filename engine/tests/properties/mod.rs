@@ -48,10 +48,17 @@ fn tree(folder: &Path, times: bool) -> BTreeMap<PathBuf, String> {
                 () if stat.is_symlink() => std::fs::read_link(&path).unwrap().display().to_string(),
                 () => std::fs::read_to_string(&path).unwrap(),
             };
-            let time = if times { format!(" {}.{}", stat.mtime(), stat.mtime_nsec()) } else { String::new() };
+            let time = if times {
+                format!(" {}.{}", stat.mtime(), stat.mtime_nsec())
+            } else {
+                String::new()
+            };
             // The temporary directory's path differs between sites.
             let content = content.replace(&folder.parent().unwrap().display().to_string(), "");
-            found.insert(path.strip_prefix(folder).unwrap().to_path_buf(), format!("{:o}{time} {content}", stat.permissions().mode()));
+            found.insert(
+                path.strip_prefix(folder).unwrap().to_path_buf(),
+                format!("{:o}{time} {content}", stat.permissions().mode()),
+            );
             if stat.is_dir() {
                 folders.push(path);
             }
@@ -70,7 +77,10 @@ impl Site {
             std::fs::write(path, text).unwrap();
         };
         write("site.yaml", &serde_json::to_string_pretty(&made.site).unwrap());
-        write("hosts", "[all:vars]\nansible_connection=local\nroot={{ playbook_dir }}/out/{{ inventory_hostname }}\n[all]\na\nb\n");
+        write(
+            "hosts",
+            "[all:vars]\nansible_connection=local\nroot={{ playbook_dir }}/out/{{ inventory_hostname }}\n[all]\na\nb\n",
+        );
         made.beside.iter().for_each(|(name, text)| write(name, text));
         for host in HOSTS {
             made.before.iter().for_each(|(name, text)| write(&format!("out/{host}/{name}"), text));
@@ -82,14 +92,25 @@ impl Site {
     fn command(&self, args: &[&str]) -> Command {
         let home = self.0.path();
         let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-        command.args(args).current_dir(home).env_clear().env("PATH", std::env::var_os("PATH").unwrap()).env("HOME", home);
-        command.env("XDG_STATE_HOME", home.join("state")).env("ANSIBLE_INVENTORY", "hosts").stdin(Stdio::null());
+        command
+            .args(args)
+            .current_dir(home)
+            .env_clear()
+            .env("PATH", std::env::var_os("PATH").unwrap())
+            .env("HOME", home);
+        command
+            .env("XDG_STATE_HOME", home.join("state"))
+            .env("ANSIBLE_INVENTORY", "hosts")
+            .stdin(Stdio::null());
         command
     }
 
     fn engine(&self, code: i32, args: &[&str]) -> String {
         let Output { status, stdout, stderr } = self.command(args).output().unwrap();
-        let (out, said) = (String::from_utf8_lossy(&stdout).into_owned(), String::from_utf8_lossy(&stderr).into_owned());
+        let (out, said) = (
+            String::from_utf8_lossy(&stdout).into_owned(),
+            String::from_utf8_lossy(&stderr).into_owned(),
+        );
         assert_eq!(status.code(), Some(code), "{args:?}\n{out}\n{said}");
         out
     }
@@ -113,7 +134,10 @@ fn resources(text: &str) -> (BTreeSet<String>, BTreeSet<String>) {
         }
         // File content is indented further.
         let signs = if indent == 4 { &["?"][..] } else { &["+", "~", "-", "!", "x"] };
-        let Some((sign, rest)) = words.split_once(' ').filter(|(sign, _)| matches!(indent, 2 | 4) && signs.contains(sign)) else {
+        let Some((sign, rest)) = words
+            .split_once(' ')
+            .filter(|(sign, _)| matches!(indent, 2 | 4) && signs.contains(sign))
+        else {
             continue;
         };
         // The task name follows its first change, or is on the next line if it does not fit.
@@ -127,13 +151,17 @@ fn resources(text: &str) -> (BTreeSet<String>, BTreeSet<String>) {
             continue;
         }
         // Ignore what follows the names, which may be known only after the apply.
-        let (kind, names) = rest.split("  ").next().unwrap_or_default().split_once(' ').unwrap_or_default();
+        let (kind, names) =
+            rest.split("  ").next().unwrap_or_default().split_once(' ').unwrap_or_default();
         let names: Vec<&str> = if sign == "!" { vec![names] } else { names.split(", ").collect() };
         for host in hosts.split(", ") {
             // An entry that differs only by host name is printed once for all hosts.
-            known.extend(
-                names.iter().map(|name| format!("{host}: {task}: {sign} {kind} {}", name.replace("{{ inventory_hostname }}", host))),
-            );
+            known.extend(names.iter().map(|name| {
+                format!(
+                    "{host}: {task}: {sign} {kind} {}",
+                    name.replace("{{ inventory_hostname }}", host)
+                )
+            }));
         }
     }
     (known, open)
@@ -141,7 +169,12 @@ fn resources(text: &str) -> (BTreeSet<String>, BTreeSet<String>) {
 
 /// Returns the changed resources in `text`, except commands, which run every time.
 fn changes_except_commands(text: &str) -> Vec<String> {
-    resources(text).0.into_iter().filter(|line| !line.contains(": ! ")).map(|line| line.split("  ").collect()).collect()
+    resources(text)
+        .0
+        .into_iter()
+        .filter(|line| !line.contains(": ! "))
+        .map(|line| line.split("  ").collect())
+        .collect()
 }
 
 fn check_seed(seed: u64) {
@@ -156,15 +189,23 @@ fn check_seed(seed: u64) {
     let more: Vec<&String> = done.difference(&known).filter(|line| !is_open(line)).collect();
     // If two tasks make the same change, the first one performs it, even if the plan could not
     // predict whether it runs.
-    let host_and_resource =
-        |line: &str| line.split_once(": ").and_then(|(host, rest)| Some((host.to_owned(), rest.split_once(": ")?.1.to_owned())));
-    let by_open = |line: &&String| done.iter().filter(is_open).any(|other| host_and_resource(other) == host_and_resource(line));
+    let host_and_resource = |line: &str| {
+        line.split_once(": ")
+            .and_then(|(host, rest)| Some((host.to_owned(), rest.split_once(": ")?.1.to_owned())))
+    };
+    let by_open = |line: &&String| {
+        done.iter().filter(is_open).any(|other| host_and_resource(other) == host_and_resource(line))
+    };
     let fewer: Vec<&String> = known.difference(&done).filter(|line| !by_open(line)).collect();
     assert!(!known.is_empty() && !done.is_empty(), "no resources in\n{planned}\n{applied}");
     assert!(more.is_empty() && fewer.is_empty(), "not planned: {more:#?}\nnot done: {fewer:#?}");
     let end = site.out(false);
     let again = site.engine(0, &["apply", "--yes", "--diff"]);
-    assert_eq!(changes_except_commands(&again), Vec::<String>::new(), "a second apply changed something:\n{again}");
+    assert_eq!(
+        changes_except_commands(&again),
+        Vec::<String>::new(),
+        "a second apply changed something:\n{again}"
+    );
 
     let reviewed = Site::new(seed);
     reviewed.engine(0, &["plan", "--out", "plan.json"]);
@@ -173,7 +214,12 @@ fn check_seed(seed: u64) {
 
     let killed = Site::new(seed);
     let mut dice = Dice(seed ^ 0xdead);
-    let mut run = killed.command(&["apply", "--yes"]).stderr(Stdio::null()).stdout(Stdio::null()).spawn().unwrap();
+    let mut run = killed
+        .command(&["apply", "--yes"])
+        .stderr(Stdio::null())
+        .stdout(Stdio::null())
+        .spawn()
+        .unwrap();
     std::thread::sleep(took.mul_f64(dice.below(1000) as f64 / 1000.0));
     run.kill().unwrap();
     let whole = run.wait().unwrap().success();
@@ -184,7 +230,9 @@ fn check_seed(seed: u64) {
             Some(0) => {}
             // The run was killed before it started or after it finished.
             _ if said.contains("broke off on these hosts") && killed.out(false) == end => {}
-            _ if said.contains("broke off on these hosts") => drop(killed.engine(0, &["apply", "--yes"])),
+            _ if said.contains("broke off on these hosts") => {
+                drop(killed.engine(0, &["apply", "--yes"]))
+            }
             _ => panic!("not resumed: {said}"),
         }
     }
@@ -193,19 +241,37 @@ fn check_seed(seed: u64) {
 
 /// Asserts that the results are equal, except that each host may repeat the command that was
 /// running when the run was killed.
-fn assert_same_after_resume(found: &BTreeMap<PathBuf, String>, expected: &BTreeMap<PathBuf, String>) {
-    let log = |path: &Path| path.components().next().is_some_and(|first| first.as_os_str().to_string_lossy().ends_with(".log"));
+fn assert_same_after_resume(
+    found: &BTreeMap<PathBuf, String>,
+    expected: &BTreeMap<PathBuf, String>,
+) {
+    let log = |path: &Path| {
+        path.components()
+            .next()
+            .is_some_and(|first| first.as_os_str().to_string_lossy().ends_with(".log"))
+    };
     let part = |all: &BTreeMap<PathBuf, String>, logs: bool| -> BTreeMap<PathBuf, String> {
-        all.iter().filter(|(path, _)| log(path) == logs).map(|(path, text)| (path.clone(), text.clone())).collect()
+        all.iter()
+            .filter(|(path, _)| log(path) == logs)
+            .map(|(path, text)| (path.clone(), text.clone()))
+            .collect()
     };
     assert_eq!(part(found, false), part(expected, false), "a resumed run came to something else");
     for host in HOSTS {
         let own = |all: &BTreeMap<PathBuf, String>| -> BTreeMap<PathBuf, String> {
-            part(all, true).into_iter().filter(|(path, _)| path.starts_with(format!("{host}.log"))).collect()
+            part(all, true)
+                .into_iter()
+                .filter(|(path, _)| path.starts_with(format!("{host}.log")))
+                .collect()
         };
         let (found, expected) = (own(found), own(expected));
-        assert_eq!(found.keys().collect::<Vec<_>>(), expected.keys().collect::<Vec<_>>(), "other commands ran");
-        let differ: Vec<_> = found.iter().filter(|(path, text)| expected[*path] != **text).collect();
+        assert_eq!(
+            found.keys().collect::<Vec<_>>(),
+            expected.keys().collect::<Vec<_>>(),
+            "other commands ran"
+        );
+        let differ: Vec<_> =
+            found.iter().filter(|(path, text)| expected[*path] != **text).collect();
         assert!(differ.len() <= 1, "{host} did these again: {differ:#?}");
     }
 }

@@ -73,7 +73,12 @@ pub(crate) fn make(seed: u64, tasks: usize) -> Made {
         "name": "Random", "hosts": "all", "gather_facts": false,
         "vars": {"greeting": "hello"}, "tasks": all, "handlers": maker.handlers,
     });
-    let before = [("found", "alpha\nsigma\n"), ("fixed", "alpha\n"), ("old", "gone soon\n"), ("full/deep", "x\n")];
+    let before = [
+        ("found", "alpha\nsigma\n"),
+        ("fixed", "alpha\n"),
+        ("old", "gone soon\n"),
+        ("full/deep", "x\n"),
+    ];
     let before = before.map(|(name, text)| (name.to_owned(), text.to_owned())).to_vec();
     Made { site: json!([play]), beside: maker.beside, before }
 }
@@ -93,7 +98,11 @@ impl Generator {
         let mut text = String::new();
         for _ in 0..self.dice.below(4) {
             let word = self.dice.one(&WORDS);
-            let more = if self.dice.chance(30) { format!(" {{{{ {} }}}}", self.dice.one(&self.texts)) } else { String::new() };
+            let more = if self.dice.chance(30) {
+                format!(" {{{{ {} }}}}", self.dice.one(&self.texts))
+            } else {
+                String::new()
+            };
             text.push_str(&format!("{word}{more}\n"));
         }
         text
@@ -112,7 +121,8 @@ impl Generator {
         let name = self.name("Task ");
         task["name"] = name.into();
         if looped {
-            task = serde_json::from_str(&task.to_string().replace("{{ each }}", "-{{ item }}")).unwrap();
+            task = serde_json::from_str(&task.to_string().replace("{{ each }}", "-{{ item }}"))
+                .unwrap();
             task["loop"] = json!(["a", "b"]);
         } else {
             task = serde_json::from_str(&task.to_string().replace("{{ each }}", "")).unwrap();
@@ -154,7 +164,8 @@ impl Generator {
                 json!({"file": {"path": path, "state": "directory", "mode": "0755"}})
             }
             3 => {
-                let (path, source, text) = (self.path("template"), self.name("source"), self.text());
+                let (path, source, text) =
+                    (self.path("template"), self.name("source"), self.text());
                 self.beside.push((format!("{source}.j2"), text));
                 json!({"template": {"src": format!("{source}.j2"), "dest": path, "mode": mode}})
             }
@@ -163,20 +174,26 @@ impl Generator {
                 json!({"lineinfile": {"path": path, "line": word, "insertafter": self.dice.one(&["EOF", "^first"])}})
             }
             5 => {
-                let (path, name, text) = (self.dice.one(&self.edited), self.name("mark"), self.text());
+                let (path, name, text) =
+                    (self.dice.one(&self.edited), self.name("mark"), self.text());
                 json!({"blockinfile": {"path": path, "marker": format!("# {{mark}} {name}"), "block": text}})
             }
             6 => {
                 let path = self.path("ini");
-                let (section, value) = (self.dice.one(&["main", "other"]), self.dice.below(100).to_string());
+                let (section, value) =
+                    (self.dice.one(&["main", "other"]), self.dice.below(100).to_string());
                 json!({"ini_file": {"path": path, "section": section, "option": "port", "value": value, "mode": "0644"}})
             }
             7 => {
                 let (path, target) = (self.path("link"), self.dice.one(&self.folders));
                 json!({"file": {"src": target, "path": path, "state": "link"}})
             }
-            8 => json!({"file": {"path": self.dice.one(&["{{ root }}/old", "{{ root }}/full", "{{ root }}/none"]), "state": "absent"}}),
-            9 => json!({"replace": {"path": "{{ root }}/found", "regexp": "^sigma$", "replace": "omega"}}),
+            8 => {
+                json!({"file": {"path": self.dice.one(&["{{ root }}/old", "{{ root }}/full", "{{ root }}/none"]), "state": "absent"}})
+            }
+            9 => {
+                json!({"replace": {"path": "{{ root }}/found", "regexp": "^sigma$", "replace": "omega"}})
+            }
             10 => {
                 let path = self.path("touched");
                 json!({"file": {"path": path, "state": "touch", "modification_time": "preserve", "access_time": "preserve"}})
@@ -230,7 +247,9 @@ impl Generator {
             20 => json!({"meta": "flush_handlers"}),
             _ => {
                 let (log, result) = (self.name("u"), self.name("tries"));
-                let line = format!("echo {log} >> {{{{ root }}}}.log/{log}; test $(wc -l < {{{{ root }}}}.log/{log}) -gt 1");
+                let line = format!(
+                    "echo {log} >> {{{{ root }}}}.log/{log}; test $(wc -l < {{{{ root }}}}.log/{log}) -gt 1"
+                );
                 json!({"shell": line, "register": result, "until": format!("{result}.rc == 0"), "retries": 3, "delay": 0})
             }
         }
@@ -253,7 +272,8 @@ impl Generator {
             }
             23 => {
                 let file = self.name("tasks");
-                self.beside.push((format!("{file}.yaml"), serde_json::to_string_pretty(&inner).unwrap()));
+                self.beside
+                    .push((format!("{file}.yaml"), serde_json::to_string_pretty(&inner).unwrap()));
                 json!({"include_tasks": format!("{file}.yaml")})
             }
             _ => json!({"block": inner, "vars": {"greeting": "bonjour"}}),

@@ -1,7 +1,9 @@
-//! Applies a random sequence of playbook versions to a host with existing content, and prunes with the last one.
+//! Applies a random sequence of playbook versions to a host with existing content, and prunes with
+//! the last one.
 //!
-//! The oracle is a fresh apply of that last version: the resources that the project created must be the same, and everything that existed
-//! before must still exist. `drift` must be silent after every successful apply.
+//! The oracle is a fresh apply of that last version: the resources that the project created must be
+//! the same, and everything that existed before must still exist. `drift` must be silent after
+//! every successful apply.
 
 use super::playbook::Dice;
 use super::tree;
@@ -37,7 +39,13 @@ struct Task {
 
 impl Task {
     fn new(dice: &mut Dice) -> Task {
-        Task { name: dice.below(1000), kind: dice.below(11), resource: dice.below(3), location: dice.below(4), content: dice.below(3) }
+        Task {
+            name: dice.below(1000),
+            kind: dice.below(11),
+            resource: dice.below(3),
+            location: dice.below(4),
+            content: dice.below(3),
+        }
     }
 
     fn steps(&self, user: &str) -> Vec<Value> {
@@ -45,17 +53,26 @@ impl Task {
         let path = |path: &str| format!("{{{{ playbook_dir }}}}/host/{path}");
         // `lib` is a link to `usr/lib`.
         let directory = path(["lib", "usr/lib", "new", "new/deep"][location]);
-        let (file, shared) =
-            (format!("{directory}/file-{resource}"), path(["hosts", "lib/theirs", "usr/lib/theirs", "new/shared"][location]));
+        let (file, shared) = (
+            format!("{directory}/file-{resource}"),
+            path(["hosts", "lib/theirs", "usr/lib/theirs", "new/shared"][location]),
+        );
         let make_directory = json!({"file": {"path": directory, "state": "directory"}});
-        let keys: Vec<String> = (0..=resource).map(|number| format!("ssh-ed25519 AAAA{0} key-{0}", number + content)).collect();
+        let keys: Vec<String> = (0..=resource)
+            .map(|number| format!("ssh-ed25519 AAAA{0} key-{0}", number + content))
+            .collect();
         let mut steps = match self.kind {
-            0 | 1 => vec![make_directory, json!({"copy": {"dest": file, "content": format!("content {content}\n")}})],
+            0 | 1 => vec![
+                make_directory,
+                json!({"copy": {"dest": file, "content": format!("content {content}\n")}}),
+            ],
             2 => vec![
                 make_directory,
                 json!({"file": {"path": format!("{directory}/link-{resource}"), "src": format!("to-{content}"), "state": "link", "force": true, "follow": false}}),
             ],
-            3 => vec![json!({"lineinfile": {"path": shared, "line": format!("line {resource}"), "create": true}})],
+            3 => vec![
+                json!({"lineinfile": {"path": shared, "line": format!("line {resource}"), "create": true}}),
+            ],
             4 => vec![
                 json!({"lineinfile": {"path": shared, "regexp": format!("^setting-{resource}="), "line": format!("setting-{resource}={content}"), "create": true}}),
             ],
@@ -103,7 +120,10 @@ fn mutate(tasks: &mut Vec<Task>, dice: &mut Dice) {
 
 fn new_host() -> Project {
     let project = Project::new(&[]);
-    EDITED.iter().chain([&(OVERWRITTEN, "theirs\n")]).for_each(|(name, content)| project.write(&format!("host/{name}"), content));
+    EDITED
+        .iter()
+        .chain([&(OVERWRITTEN, "theirs\n")])
+        .for_each(|(name, content)| project.write(&format!("host/{name}"), content));
     std::os::unix::fs::symlink("usr/lib", project.path("host/lib")).unwrap();
     project.write("ansible.cfg", "[defaults]\ninventory = inventory\n");
     project.write("inventory", "web ansible_connection=local\n");
@@ -111,22 +131,34 @@ fn new_host() -> Project {
 }
 
 fn write_playbook(project: &Project, tasks: &[Task], fails_at: Option<usize>) {
-    let mut steps: Vec<Value> = tasks.iter().flat_map(|task| task.steps("{{ lookup('pipe', 'id -un') }}")).collect();
+    let mut steps: Vec<Value> =
+        tasks.iter().flat_map(|task| task.steps("{{ lookup('pipe', 'id -un') }}")).collect();
     if let Some(at) = fails_at {
         steps.insert(at % steps.len(), json!({"fail": {"msg": "halfway"}}));
     }
-    project.write("site.yaml", serde_json::to_string_pretty(&json!([{"hosts": "all", "gather_facts": false, "tasks": steps}])).unwrap());
+    project.write(
+        "site.yaml",
+        serde_json::to_string_pretty(
+            &json!([{"hosts": "all", "gather_facts": false, "tasks": steps}]),
+        )
+        .unwrap(),
+    );
 }
 
-/// Returns the host's files with their lines sorted, since the order of parts depends on when they were added.
+/// Returns the host's files with their lines sorted, since the order of parts depends on when they
+/// were added.
 fn state(project: &Project) -> BTreeMap<PathBuf, Vec<String>> {
     let sorted_lines = |description: String| {
         let (_mode, content) = description.split_once(' ').unwrap();
-        let mut lines: Vec<String> = content.lines().filter(|line| !line.is_empty()).map(str::to_owned).collect();
+        let mut lines: Vec<String> =
+            content.lines().filter(|line| !line.is_empty()).map(str::to_owned).collect();
         lines.sort();
         lines
     };
-    let mut state: BTreeMap<_, _> = tree(&project.path("host"), false).into_iter().map(|(path, text)| (path, sorted_lines(text))).collect();
+    let mut state: BTreeMap<_, _> = tree(&project.path("host"), false)
+        .into_iter()
+        .map(|(path, text)| (path, sorted_lines(text)))
+        .collect();
     state.get_mut(&PathBuf::from(OVERWRITTEN)).expect("an overwritten file is not removed").clear();
     state
 }
@@ -155,7 +187,10 @@ fn check(seed: u64) {
     assert_eq!(state(&host), state(&fresh), "{log}");
     for (name, content) in EDITED {
         let lines = host.lines(&format!("host/{name}"));
-        assert!(content.lines().all(|line| lines.iter().any(|own| own == line)), "{name} has lost a line: {lines:?}\n{log}");
+        assert!(
+            content.lines().all(|line| lines.iter().any(|own| own == line)),
+            "{name} has lost a line: {lines:?}\n{log}"
+        );
     }
 }
 

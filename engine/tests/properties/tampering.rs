@@ -32,8 +32,12 @@ fn task(dice: &mut Dice, number: usize) -> Value {
     match dice.below(7) {
         0 => json!({"copy": {"dest": path, "content": format!("task {number}\n")}}),
         1 => json!({"file": {"path": path, "state": "absent"}}),
-        2 => json!({"lineinfile": {"path": path, "line": format!("line {number}"), "create": true}}),
-        3 => json!({"copy": {"dest": "{{ item }}", "content": "same\n", "mode": "0600"}, "loop": [path, other]}),
+        2 => {
+            json!({"lineinfile": {"path": path, "line": format!("line {number}"), "create": true}})
+        }
+        3 => {
+            json!({"copy": {"dest": "{{ item }}", "content": "same\n", "mode": "0600"}, "loop": [path, other]})
+        }
         4 => json!({"copy": {"dest": path, "content": "default\n", "force": false}}),
         5 => json!({"shell": {"cmd": format!("sh mark {number}"), "removes": path}}),
         _ => json!({"block": [
@@ -56,10 +60,18 @@ fn tampering(dice: &mut Dice) -> String {
 
 fn planned_project(seed: u64) -> Project {
     let mut dice = Dice(seed);
-    let hook = |number: usize| json!({"command": format!("sh hook {number}"), "changed_when": false});
-    let tasks: Vec<Value> = (0..TASKS).flat_map(|number| [hook(number), task(&mut dice, number)]).collect();
+    let hook =
+        |number: usize| json!({"command": format!("sh hook {number}"), "changed_when": false});
+    let tasks: Vec<Value> =
+        (0..TASKS).flat_map(|number| [hook(number), task(&mut dice, number)]).collect();
     let site = json!([{"hosts": "localhost", "gather_facts": false, "tasks": tasks}]).to_string();
-    let project = Project::new(&[("site.yaml", &site), ("hook", HOOK), ("mark", MARK), ("host/f0", "zero\n"), ("host/f1", "one\n")]);
+    let project = Project::new(&[
+        ("site.yaml", &site),
+        ("hook", HOOK),
+        ("mark", MARK),
+        ("host/f0", "zero\n"),
+        ("host/f1", "one\n"),
+    ]);
     project.run(0, "plan --out plan.json");
     project
 }
@@ -67,15 +79,23 @@ fn planned_project(seed: u64) -> Project {
 /// Returns the type, mode and content of a file, or only that it is missing.
 fn attributes(path: &Path) -> Vec<(&'static str, String)> {
     let Ok(stat) = std::fs::metadata(path) else { return vec![("type", "missing".into())] };
-    vec![("type", "file".into()), ("mode", format!("{:o}", stat.permissions().mode())), ("content", std::fs::read_to_string(path).unwrap())]
+    vec![
+        ("type", "file".into()),
+        ("mode", format!("{:o}", stat.permissions().mode())),
+        ("content", std::fs::read_to_string(path).unwrap()),
+    ]
 }
 
 fn transitions(project: &Project) -> BTreeSet<Transition> {
     let mut all = BTreeSet::new();
     for task in (0..TASKS).take_while(|task| project.path(&format!("copy-{task}-b")).exists()) {
         let before = project.path(&format!("copy-{task}-b"));
-        let after = Some(project.path(&format!("copy-{}-a", task + 1))).filter(|next| next.exists()).unwrap_or(project.path("host"));
-        let entries = [&before, &after].into_iter().flat_map(|directory| std::fs::read_dir(directory).unwrap());
+        let after = Some(project.path(&format!("copy-{}-a", task + 1)))
+            .filter(|next| next.exists())
+            .unwrap_or(project.path("host"));
+        let entries = [&before, &after]
+            .into_iter()
+            .flat_map(|directory| std::fs::read_dir(directory).unwrap());
         for name in entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()) {
             let old = attributes(&before.join(&name));
             for (at, (attribute, new)) in attributes(&after.join(&name)).into_iter().enumerate() {
@@ -97,14 +117,18 @@ fn no_unreviewed_change_is_made_whenever_the_host_is_altered() {
 
         let (project, mut dice) = (planned_project(seed), Dice(!seed));
         if seed % 4 == 0 {
-            let altered = std::process::Command::new("sh").args(["-c", &tampering(&mut dice)]).current_dir(project.path("host")).status();
+            let altered = std::process::Command::new("sh")
+                .args(["-c", &tampering(&mut dice)])
+                .current_dir(project.path("host"))
+                .status();
             assert!(altered.unwrap().success());
         }
         for _ in 0..2 {
             project.write(&format!("tamper-{}", dice.below(TASKS)), tampering(&mut dice));
         }
         let (code, output) = project.try_run("apply --yes plan.json", &[]);
-        let unreviewed: Vec<Transition> = transitions(&project).difference(&reviewed).cloned().collect();
+        let unreviewed: Vec<Transition> =
+            transitions(&project).difference(&reviewed).cloned().collect();
         assert_eq!(unreviewed, [], "seed {seed}\n{output}");
         match code {
             Some(0) => completed += 1,
@@ -113,5 +137,8 @@ fn no_unreviewed_change_is_made_whenever_the_host_is_altered() {
             other => panic!("seed {seed}: exit code {other:?}\n{output}"),
         }
     }
-    assert!(completed > 0 && refused_up_front > 0 && refused_midway > 0, "{completed}, {refused_up_front}, {refused_midway}");
+    assert!(
+        completed > 0 && refused_up_front > 0 && refused_midway > 0,
+        "{completed}, {refused_up_front}, {refused_midway}"
+    );
 }

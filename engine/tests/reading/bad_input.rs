@@ -36,7 +36,10 @@ impl Folder {
     /// Runs a program in the directory and returns its exit code, stdout and stderr.
     fn run(&self, program: &mut Command) -> String {
         program.current_dir(self.0.path()).env_clear().stdin(Stdio::null());
-        program.env("PATH", std::env::var_os("PATH").unwrap()).env("HOME", "/dev/null").env("LANG", "C.UTF-8");
+        program
+            .env("PATH", std::env::var_os("PATH").unwrap())
+            .env("HOME", "/dev/null")
+            .env("LANG", "C.UTF-8");
         // Keep state outside the directory, so that it does not show up in hints.
         let state = self.0.path().with_extension("state");
         program.env("XDG_CACHE_HOME", self.0.path().join(".cache")).env("XDG_STATE_HOME", &state);
@@ -88,30 +91,52 @@ fn tasks(tasks: &str) -> String {
 
 fn play(tasks: &str) -> String {
     let tasks: String = tasks.lines().map(|line| format!("    {line}\n")).collect();
-    format!("- hosts: web1\n  gather_facts: false\n  vars: {{package_name: nginx, sizes: [1, 2]}}\n  tasks:\n{tasks}")
+    format!(
+        "- hosts: web1\n  gather_facts: false\n  vars: {{package_name: nginx, sizes: [1, 2]}}\n  tasks:\n{tasks}"
+    )
 }
 
 #[test]
 fn broken_yaml() {
     let mut page = Page::default();
-    page.add("open_brace", plan("- hosts: all\n  tasks:\n    - file: {path: /tmp/x\n    - debug: msg=1\n"));
+    page.add(
+        "open_brace",
+        plan("- hosts: all\n  tasks:\n    - file: {path: /tmp/x\n    - debug: msg=1\n"),
+    );
     page.add("tab", plan("- hosts: all\n  tasks:\n\t- debug: msg=1\n"));
-    page.add("unquoted_template", plan("- hosts: all\n  tasks:\n    - debug:\n        msg: {{ name }}\n"));
+    page.add(
+        "unquoted_template",
+        plan("- hosts: all\n  tasks:\n    - debug:\n        msg: {{ name }}\n"),
+    );
     page.add("unquoted_colon", plan("- hosts: all\n  tasks:\n    - debug: msg=hello: world\n"));
-    page.add("indentation", plan("- hosts: all\n  tasks:\n    - debug:\n        msg: x\n       var: y\n"));
-    page.add("deep_nesting", plan(&format!("a:\n{}", (1..400).map(|n| format!("{}a:\n", " ".repeat(n))).collect::<String>())));
+    page.add(
+        "indentation",
+        plan("- hosts: all\n  tasks:\n    - debug:\n        msg: x\n       var: y\n"),
+    );
+    page.add(
+        "deep_nesting",
+        plan(&format!(
+            "a:\n{}",
+            (1..400).map(|n| format!("{}a:\n", " ".repeat(n))).collect::<String>()
+        )),
+    );
     assert_snapshot!(page.0);
 }
 
 #[test]
 fn duplicate_key() {
-    assert_snapshot!(plan("- hosts: all\n  gather_facts: false\n  tasks:\n    - debug: msg=one\n      debug: msg=two\n"));
+    assert_snapshot!(plan(
+        "- hosts: all\n  gather_facts: false\n  tasks:\n    - debug: msg=one\n      debug: msg=two\n"
+    ));
 }
 
 #[test]
 fn files_that_are_no_text() {
     let mut page = Page::default();
-    page.add("latin1", Folder::with("site.yaml", b"- hosts: all\n  vars: {drink: caf\xe9}\n").plan());
+    page.add(
+        "latin1",
+        Folder::with("site.yaml", b"- hosts: all\n  vars: {drink: caf\xe9}\n").plan(),
+    );
     page.add("utf16 cut off", Folder::with("site.yaml", b"\xff\xfe-\0 ").plan());
     page.add("inventory_latin1", {
         let folder = Folder::with("site.yaml", "- hosts: all\n");
@@ -123,8 +148,11 @@ fn files_that_are_no_text() {
 
 #[test]
 fn large_files_are_read() {
-    let tasks: String = (0..90_000).map(|n| format!("    - debug: {{msg: '{n} {}'}}\n      tags: never\n", "x".repeat(72))).collect();
-    let text = format!("- hosts: all\n  gather_facts: false\n  tasks:\n{tasks}    - debug: {{mgs: x}}\n");
+    let tasks: String = (0..90_000)
+        .map(|n| format!("    - debug: {{msg: '{n} {}'}}\n      tags: never\n", "x".repeat(72)))
+        .collect();
+    let text =
+        format!("- hosts: all\n  gather_facts: false\n  tasks:\n{tasks}    - debug: {{mgs: x}}\n");
     assert!(text.len() > 10_000_000);
     assert_snapshot!(plan(&text));
 }
@@ -181,17 +209,29 @@ fn arguments() {
 fn undefined_variables() {
     let mut page = Page::default();
     page.add("undefined", tasks("- name: say it\n  debug:\n    msg: \"hello {{ pakage_name }}\""));
-    page.add("undefined_attribute", tasks("- debug: msg=\"{{ app.prot }}\"\n  vars: {app: {port: 80}}"));
+    page.add(
+        "undefined_attribute",
+        tasks("- debug: msg=\"{{ app.prot }}\"\n  vars: {app: {port: 80}}"),
+    );
     page.add("undefined_in_condition", tasks("- ping:\n  when: nothing == 1"));
-    page.add("undefined_in_variable", tasks("- debug: msg=\"{{ outer }}\"\n  vars:\n    outer: \"{{ inner }}\""));
-    page.add("undefined_in_loop", tasks("- debug: msg=\"{{ item.size }}\"\n  loop: [{size: 1}, {sise: 2}]"));
+    page.add(
+        "undefined_in_variable",
+        tasks("- debug: msg=\"{{ outer }}\"\n  vars:\n    outer: \"{{ inner }}\""),
+    );
+    page.add(
+        "undefined_in_loop",
+        tasks("- debug: msg=\"{{ item.size }}\"\n  loop: [{size: 1}, {sise: 2}]"),
+    );
     let folder = Folder::with("site.yaml", play("- template: {src: motd.j2, dest: /tmp/motd}"));
     folder.file("templates/motd.j2", "Welcome\nto {{ hostnam }}\n");
     page.add("undefined_in_template", folder.plan());
     folder.file("site.yaml", play("- debug: {msg: \"{{ version }}\"}"));
     page.add("undefined_when_applied", folder.apply());
     folder.file("hosts", "web1 ansible_connection=local\nweb2 ansible_connection=local\n");
-    folder.file("site.yaml", "- hosts: all\n  gather_facts: false\n  tasks:\n    - debug: {msg: \"{{ version }}\"}\n");
+    folder.file(
+        "site.yaml",
+        "- hosts: all\n  gather_facts: false\n  tasks:\n    - debug: {msg: \"{{ version }}\"}\n",
+    );
     page.add("undefined_on_two_hosts", folder.plan());
     assert_snapshot!(page.0);
 }
@@ -228,14 +268,18 @@ fn conditions_and_loops() {
     page.add("condition_list", tasks("- ping:\n  when: sizes"));
     page.add("condition_text", tasks("- ping:\n  when: package_name"));
     page.add("loop_dictionary", tasks("- debug: msg=x\n  loop: {a: 1}"));
-    page.add("loop_rendered_dictionary", tasks("- debug: msg=x\n  loop: \"{{ one }}\"\n  vars: {one: {a: 1}}"));
+    page.add(
+        "loop_rendered_dictionary",
+        tasks("- debug: msg=x\n  loop: \"{{ one }}\"\n  vars: {one: {a: 1}}"),
+    );
     page.add("loop_control", tasks("- debug: msg=x\n  loop: [1]\n  loop_control: {lop_var: x}"));
     assert_snapshot!(page.0);
 }
 
 #[test]
 fn handlers() {
-    let text = play("- command: \"true\"\n  notify: restart ngnix") + "  handlers:\n    - name: restart nginx\n      ping:\n";
+    let text = play("- command: \"true\"\n  notify: restart ngnix")
+        + "  handlers:\n    - name: restart nginx\n      ping:\n";
     assert_snapshot!(plan(&text));
 }
 
@@ -250,7 +294,10 @@ fn files_that_are_missing() {
     page.add("imported_playbook", plan("- import_playbook: more.yaml\n"));
     page.add("variables", plan("- hosts: all\n  vars_files: [more.yaml]\n"));
     page.add("included_variables", tasks("- include_vars: more.yaml"));
-    let folder = Folder::with("site.yaml", play("- template: {src: motd.j, dest: /tmp/motd}\n- copy: src=motd dest=/tmp/motd"));
+    let folder = Folder::with(
+        "site.yaml",
+        play("- template: {src: motd.j, dest: /tmp/motd}\n- copy: src=motd dest=/tmp/motd"),
+    );
     folder.file("templates/motd.j2", "");
     page.add("template", folder.plan());
     page.add("playbook", folder.engine(&["plan", "-i", "hosts", "site.yml"]));
@@ -303,8 +350,12 @@ fn inventories() {
         ("no_interpreter", "#!/no/such/program\n"),
     ] {
         let path = folder.file(name, text);
-        std::fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
-        page.add(&format!("inventory_script_{name}"), folder.engine(&["plan", "-i", name, "site.yaml"]));
+        std::fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o755))
+            .unwrap();
+        page.add(
+            &format!("inventory_script_{name}"),
+            folder.engine(&["plan", "-i", name, "site.yaml"]),
+        );
     }
     assert_snapshot!(page.0);
 }
@@ -313,10 +364,18 @@ fn inventories() {
 fn options() {
     let mut page = Page::default();
     let folder = Folder::with("site.yaml", "- hosts: all\n");
-    for (name, value) in
-        [("word", "a"), ("list", "[1]"), ("open_quote", "a=\"x"), ("open_brace", "{a"), ("missing_file", "@host"), ("wrong_file", "@hosts")]
-    {
-        page.add(&format!("extra_vars_{name}"), folder.engine(&["plan", "-i", "hosts", "site.yaml", "-e", value]));
+    for (name, value) in [
+        ("word", "a"),
+        ("list", "[1]"),
+        ("open_quote", "a=\"x"),
+        ("open_brace", "{a"),
+        ("missing_file", "@host"),
+        ("wrong_file", "@hosts"),
+    ] {
+        page.add(
+            &format!("extra_vars_{name}"),
+            folder.engine(&["plan", "-i", "hosts", "site.yaml", "-e", value]),
+        );
     }
     page.add("unknown_option", folder.engine(&["plan", "--limt", "web1"]));
     page.add("unknown_command", folder.engine(&["aply"]));
@@ -335,7 +394,8 @@ fn play_keywords() {
         ("order", "order: sortd"),
         ("environment", "environment: [1]"),
     ] {
-        let text = format!("- hosts: web1\n  gather_facts: false\n  {line}\n  tasks: [{{ping: }}]\n");
+        let text =
+            format!("- hosts: web1\n  gather_facts: false\n  {line}\n  tasks: [{{ping: }}]\n");
         page.add(&format!("play_{name}"), plan(&text));
     }
     assert_snapshot!(page.0);
@@ -344,11 +404,17 @@ fn play_keywords() {
 #[test]
 fn connections() {
     let mut page = Page::default();
-    let folder = Folder::with("site.yaml", "- hosts: all\n  gather_facts: false\n  tasks:\n    - name: see\n      ping:\n");
+    let folder = Folder::with(
+        "site.yaml",
+        "- hosts: all\n  gather_facts: false\n  tasks:\n    - name: see\n      ping:\n",
+    );
     folder.file("hosts", "web1 ansible_connection=winrm\n");
     page.add("connection_unsupported", folder.plan());
     folder.file("hosts", "web1\n");
-    folder.file("site.yaml", "- hosts: all\n  gather_facts: false\n  connection: winrm\n  tasks: [{ping: }]\n");
+    folder.file(
+        "site.yaml",
+        "- hosts: all\n  gather_facts: false\n  connection: winrm\n  tasks: [{ping: }]\n",
+    );
     page.add("connection_unsupported_in_play", folder.plan());
     folder.file("site.yaml", play("- ping:\n  delegate_to: web2.invalid"));
     folder.file("hosts", "web1 ansible_connection=local\n[others]\nweb2.example\n");
@@ -360,7 +426,8 @@ fn connections() {
 #[test]
 fn names_that_look_like_options() {
     let mut page = Page::default();
-    let folder = Folder::with("site.yaml", "- hosts: all\n  gather_facts: false\n  tasks:\n    - ping:\n");
+    let folder =
+        Folder::with("site.yaml", "- hosts: all\n  gather_facts: false\n  tasks:\n    - ping:\n");
     folder.file("hosts", "-oProxyCommand=touch${IFS}pwned ansible_connection=ssh\n");
     page.add("option_as_host", folder.plan());
     folder.file("hosts", "web1 ansible_host=-oProxyCommand=touch${IFS}pwned\n");
@@ -377,9 +444,15 @@ fn names_that_look_like_options() {
 #[test]
 fn unreachable_hosts() {
     let mut page = Page::default();
-    let folder = Folder::with("site.yaml", "- hosts: all\n  gather_facts: false\n  tasks:\n    - name: see\n      ping:\n");
+    let folder = Folder::with(
+        "site.yaml",
+        "- hosts: all\n  gather_facts: false\n  tasks:\n    - name: see\n      ping:\n",
+    );
     let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
-    folder.file("hosts", format!("web1 ansible_host=127.0.0.1 ansible_port={port}\nweb2 ansible_connection=local\n"));
+    folder.file(
+        "hosts",
+        format!("web1 ansible_host=127.0.0.1 ansible_port={port}\nweb2 ansible_connection=local\n"),
+    );
     page.add("applied", folder.apply().replace(&port.to_string(), "[port]"));
     page.add("planned", folder.plan().replace(&port.to_string(), "[port]"));
     assert_snapshot!(page.0);
@@ -389,7 +462,10 @@ fn unreachable_hosts() {
 fn logins_that_are_refused() {
     let Some(server) = Server::start() else { return };
     let mut page = Page::default();
-    let folder = Folder::with("site.yaml", "- hosts: all\n  gather_facts: false\n  tasks:\n    - name: see\n      ping:\n");
+    let folder = Folder::with(
+        "site.yaml",
+        "- hosts: all\n  gather_facts: false\n  tasks:\n    - name: see\n      ping:\n",
+    );
     let hosts = |key: &str, known: &str| {
         format!(
             "web1 ansible_host=127.0.0.1 ansible_port={} ansible_user=me ansible_ssh_private_key_file={} ansible_ssh_common_args='-F none -o IdentitiesOnly=yes -o UserKnownHostsFile={}'\n",
@@ -400,8 +476,14 @@ fn logins_that_are_refused() {
     };
     let said = |key: &str, known: &str| {
         folder.file("hosts", hosts(key, known));
-        let said = folder.plan().replace(&server.port.to_string(), "[port]").replace(&server.dir.path().display().to_string(), "[keys]");
-        regex::Regex::new(r"denied \(.*\)").unwrap().replace_all(&said, "denied [methods]").into_owned()
+        let said = folder
+            .plan()
+            .replace(&server.port.to_string(), "[port]")
+            .replace(&server.dir.path().display().to_string(), "[keys]");
+        regex::Regex::new(r"denied \(.*\)")
+            .unwrap()
+            .replace_all(&said, "denied [methods]")
+            .into_owned()
     };
     page.add("wrong_key", said("stranger", "known"));
     page.add("unknown_host_key", said("user", "none"));
@@ -412,10 +494,21 @@ fn logins_that_are_refused() {
 #[test]
 fn failing_tasks() {
     let mut page = Page::default();
-    page.add("command", Folder::with("site.yaml", play("- name: list\n  shell: echo one; echo two >&2; exit 3")).apply());
-    page.add("no_program", Folder::with("site.yaml", play("- command: no-such-program --now")).apply());
+    page.add(
+        "command",
+        Folder::with("site.yaml", play("- name: list\n  shell: echo one; echo two >&2; exit 3"))
+            .apply(),
+    );
+    page.add(
+        "no_program",
+        Folder::with("site.yaml", play("- command: no-such-program --now")).apply(),
+    );
     page.add("assertion", tasks("- assert: {that: [sizes | length == 2, package_name == 'x']}"));
-    page.add("no_folder", Folder::with("site.yaml", play("- copy: {content: x, dest: \"{{ playbook_dir }}/a/b\"}")).apply());
+    page.add(
+        "no_folder",
+        Folder::with("site.yaml", play("- copy: {content: x, dest: \"{{ playbook_dir }}/a/b\"}"))
+            .apply(),
+    );
     let gone = "- copy: {content: x, dest: \"{{ playbook_dir }}/a\"}\n- command: rm {{ playbook_dir }}/a\n- copy: {src: a, dest: b}";
     page.add("vanished", Folder::with("site.yaml", play(gone)).apply());
     assert_snapshot!(page.0);
@@ -433,24 +526,43 @@ fn run_unprivileged(folder: &Folder, args: &[&str]) -> String {
 #[test]
 fn no_permission() {
     let mut page = Page::default();
-    let folder = Folder::with("site.yaml", play("- copy: {content: x, dest: \"{{ playbook_dir }}/closed/a\"}"));
-    let mode = |path: &Path, mode| std::fs::set_permissions(path, std::os::unix::fs::PermissionsExt::from_mode(mode)).unwrap();
+    let folder = Folder::with(
+        "site.yaml",
+        play("- copy: {content: x, dest: \"{{ playbook_dir }}/closed/a\"}"),
+    );
+    let mode = |path: &Path, mode| {
+        std::fs::set_permissions(path, std::os::unix::fs::PermissionsExt::from_mode(mode)).unwrap()
+    };
     let closed = folder.file("closed/b", "").parent().unwrap().to_owned();
     mode(&closed, 0o555);
-    page.add("no_permission_to_write", run_unprivileged(&folder, &["apply", "--yes", "-i", "hosts", "site.yaml"]));
+    page.add(
+        "no_permission_to_write",
+        run_unprivileged(&folder, &["apply", "--yes", "-i", "hosts", "site.yaml"]),
+    );
     mode(&closed, 0o755);
     mode(&folder.0.path().join("site.yaml"), 0);
-    page.add("no_permission_to_read", run_unprivileged(&folder, &["plan", "-i", "hosts", "site.yaml"]));
+    page.add(
+        "no_permission_to_read",
+        run_unprivileged(&folder, &["plan", "-i", "hosts", "site.yaml"]),
+    );
     assert_snapshot!(page.0);
 }
 
 #[test]
 fn disk_full() {
     let mounts = ["--user", "--map-root-user", "--mount"];
-    if !Command::new("unshare").args(mounts).arg("true").output().is_ok_and(|out| out.status.success()) {
+    if !Command::new("unshare")
+        .args(mounts)
+        .arg("true")
+        .output()
+        .is_ok_and(|out| out.status.success())
+    {
         return left_out("`unshare --user --mount` is not allowed");
     }
-    let folder = Folder::with("site.yaml", play("- copy: {src: large, dest: \"{{ playbook_dir }}/small/copy\"}"));
+    let folder = Folder::with(
+        "site.yaml",
+        play("- copy: {src: large, dest: \"{{ playbook_dir }}/small/copy\"}"),
+    );
     folder.file("large", vec![b'x'; 300_000]);
     folder.file("small/.keep", "");
     let line = format!(

@@ -32,7 +32,9 @@ fn unambiguous_forms_work_with_a_warning() {
 
 #[test]
 fn a_null_variable_does_not_empty_a_file() {
-    let project = Project::with_tasks(&format!("\n    - copy: {{dest: ./out, content: '{{{{ unset }}}}'}}{VARIABLES}"));
+    let project = Project::with_tasks(&format!(
+        "\n    - copy: {{dest: ./out, content: '{{{{ unset }}}}'}}{VARIABLES}"
+    ));
     project.write("out", "old\n");
     project.run(3, "apply --yes site.yaml");
     assert_eq!(project.lines("out"), ["old"]);
@@ -57,13 +59,15 @@ fn check_and_the_error_name_the_other_forms() {
 
 #[test]
 fn check_finds_a_condition_that_prints_its_boolean() {
-    let output = Project::with_tasks(&format!("\n    - {{debug: {{}}, when: flag}}{VARIABLES}")).run(0, "check site.yaml");
+    let output = Project::with_tasks(&format!("\n    - {{debug: {{}}, when: flag}}{VARIABLES}"))
+        .run(0, "check site.yaml");
     assert!(output.contains("2.19"), "{output}");
 }
 
 #[test]
 fn a_string_that_is_used_as_one_is_no_finding() {
     let task = r#"copy: {dest: ./out, content: "{{ listed }} {{ mapped.strip() }} {{ listed | from_yaml | join }} {{ nothing }}"}"#;
-    let output = Project::with_tasks(&format!("\n    - {task}{VARIABLES}")).run(0, "check site.yaml");
+    let output =
+        Project::with_tasks(&format!("\n    - {task}{VARIABLES}")).run(0, "check site.yaml");
     assert!(output.contains("nothing wrong"), "{output}");
 }

@@ -21,8 +21,13 @@ fn check(folder: &Path, args: &[&str]) -> String {
     let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
     command.arg("check").args(args).current_dir(folder).env_clear().env("HOME", "/dev/null");
     let output = command.output().unwrap();
-    let said = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
-    format!("exit {}\n{}", output.status.code().unwrap(), said.replace(&folder.display().to_string(), "[folder]"))
+    let said = String::from_utf8_lossy(&output.stdout).into_owned()
+        + &String::from_utf8_lossy(&output.stderr);
+    format!(
+        "exit {}\n{}",
+        output.status.code().unwrap(),
+        said.replace(&folder.display().to_string(), "[folder]")
+    )
 }
 
 const ROLE: &[(&str, &str)] = &[
@@ -46,7 +51,10 @@ const ROLE: &[(&str, &str)] = &[
     ),
     ("roles/shop/tasks/setup-Debian.yml", "- apt: {name: \"{{ shop_package }}\"}\n"),
     ("roles/shop/handlers/main.yml", "- import_tasks: service.yml\n"),
-    ("roles/shop/handlers/service.yml", "- name: restart shop\n  service: {name: shop, state: restarted}\n"),
+    (
+        "roles/shop/handlers/service.yml",
+        "- name: restart shop\n  service: {name: shop, state: restarted}\n",
+    ),
     (
         "roles/shop/templates/shop.conf.j2",
         "{% for host in groups['all'] %}\n{{ host }} {{ hostvars[host].ansible_host | default('') }} {{ shop_port }}\n{% endfor %}\n",
@@ -140,7 +148,10 @@ fn names_that_nothing_defines_are_errors_only_where_the_inventory_is_known() {
     let site = "- hosts: all\n  tasks:\n    - block:\n        - debug: {msg: \"{{ colour }}\"}\n      when: port == 443\n";
     std::fs::write(folder.path().join("site.yaml"), site).unwrap();
     let said = check(folder.path(), &["-i", "hosts"]);
-    assert!(said.starts_with("exit 0\nwarning: the variable `colour` is not defined anywhere\n"), "{said}");
+    assert!(
+        said.starts_with("exit 0\nwarning: the variable `colour` is not defined anywhere\n"),
+        "{said}"
+    );
     let folder = self::folder(&files);
     assert!(check(folder.path(), &["-i", "hosts"]).starts_with("exit 0"));
 }
@@ -180,7 +191,10 @@ fn modules_of_others_are_no_findings_where_they_are_found() {
 fn a_role_alone_may_lean_on_the_plays_that_use_it() {
     let tasks = "- template: {src: roles/b/templates/x.j2, dest: /x}\n  notify: later\n- fetch: {src: /x, dest: x, mode: '0600'}\n";
     let folder = folder(&[
-        ("filter_plugins/twice.py", "class FilterModule:\n    def filters(self):\n        return {'twice': lambda x: x * 2}\n"),
+        (
+            "filter_plugins/twice.py",
+            "class FilterModule:\n    def filters(self):\n        return {'twice': lambda x: x * 2}\n",
+        ),
         ("roles/a/tasks/main.yml", tasks),
         ("roles/a/tasks/templates/rules.json", "{}\n"),
         ("roles/b/templates/x.j2", "{{ 1 | twice }}\n"),
@@ -255,11 +269,15 @@ fn files_that_tasks_take_from_here_are_looked_for() {
         ),
     ]);
     let said = check(folder.path(), &["site.yaml"]);
-    let missing: Vec<&str> = said.lines().filter(|line| line.starts_with("error") && line.contains("does not exist")).collect();
+    let missing: Vec<&str> = said
+        .lines()
+        .filter(|line| line.starts_with("error") && line.contains("does not exist"))
+        .collect();
     assert!(said.contains("warning: the file `a.conf` does not exist"), "{said}");
     assert_eq!(
         missing,
-        ["deploy.pub", "migrate.sh", "app.tar.gz", "again.sh", "motd"].map(|name| format!("error: the file `{name}` does not exist")),
+        ["deploy.pub", "migrate.sh", "app.tar.gz", "again.sh", "motd"]
+            .map(|name| format!("error: the file `{name}` does not exist")),
         "{said}"
     );
 }
@@ -267,12 +285,18 @@ fn files_that_tasks_take_from_here_are_looked_for() {
 #[test]
 fn roles_named_by_known_folders_are_checked_and_others_are_told() {
     let folder = folder(&[
-        ("site.yaml", "- hosts: all\n  roles:\n    - role: \"{{ playbook_dir }}/shared/web\"\n    - role: \"{{ kind }}\"\n"),
+        (
+            "site.yaml",
+            "- hosts: all\n  roles:\n    - role: \"{{ playbook_dir }}/shared/web\"\n    - role: \"{{ kind }}\"\n",
+        ),
         ("shared/web/tasks/main.yml", "- copyy: {src: a, dest: /b}\n"),
     ]);
     let said = check(folder.path(), &["site.yaml"]);
     assert!(said.contains("copyy"), "{said}");
-    assert!(said.contains("the role `{{ kind }}` was not checked: its name is known only in a run"), "{said}");
+    assert!(
+        said.contains("the role `{{ kind }}` was not checked: its name is known only in a run"),
+        "{said}"
+    );
 }
 
 #[test]
@@ -287,7 +311,10 @@ fn a_default_covers_what_a_value_was_made_of() {
             ("roles/storage/tasks/main.yml", uses),
         ])
     };
-    let covered = check(files("- debug: {msg: \"{{ folder | default('/srv') }}\"}\n").path(), &["-i", "hosts"]);
+    let covered = check(
+        files("- debug: {msg: \"{{ folder | default('/srv') }}\"}\n").path(),
+        &["-i", "hosts"],
+    );
     assert!(covered.contains("nothing wrong"), "{covered}");
     let bare = check(files("- debug: {msg: \"{{ folder }}\"}\n").path(), &["-i", "hosts"]);
     assert!(bare.contains("the variable `outer` is not defined anywhere"), "{bare}");
@@ -307,7 +334,10 @@ fn what_ansible_would_take_and_nobody_means_is_told() {
              \x20   - template:\n        src: x.j2\n        dest: /srv/x\n        notify: reload\n",
         ),
         ("x.j2", "x\n"),
-        ("cloud.yaml", "- hosts: localhost\n  tasks:\n    - add_host: {name: new, groups: fresh}\n- hosts: fresh\n  tasks: []\n"),
+        (
+            "cloud.yaml",
+            "- hosts: localhost\n  tasks:\n    - add_host: {name: new, groups: fresh}\n- hosts: fresh\n  tasks: []\n",
+        ),
     ]);
     assert_snapshot!(check(folder.path(), &["-i", "hosts", "site.yaml"]), @r#"
     exit 1

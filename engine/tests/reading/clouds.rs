@@ -11,7 +11,11 @@ pub(crate) fn inventory(name: &str, text: &str, variables: &[(&str, &str)]) -> (
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join(name), text).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-    command.args(["inventory", "--list", "-i", name]).current_dir(folder.path()).env_clear().env("HOME", folder.path());
+    command
+        .args(["inventory", "--list", "-i", name])
+        .current_dir(folder.path())
+        .env_clear()
+        .env("HOME", folder.path());
     let output = command.envs(variables.iter().copied()).output().unwrap();
     let words = String::from_utf8_lossy(&output.stderr).into_owned();
     (serde_json::from_slice(&output.stdout).unwrap_or_default(), words)
@@ -19,12 +23,16 @@ pub(crate) fn inventory(name: &str, text: &str, variables: &[(&str, &str)]) -> (
 
 /// The variables of a host.
 pub(crate) fn host<'a>(inventory: &'a Value, name: &str) -> &'a Value {
-    inventory.pointer(&format!("/_meta/hostvars/{name}")).unwrap_or_else(|| panic!("no {name} in {inventory:#}"))
+    inventory
+        .pointer(&format!("/_meta/hostvars/{name}"))
+        .unwrap_or_else(|| panic!("no {name} in {inventory:#}"))
 }
 
 #[test]
 fn instances_of_google() {
-    let network = |of: &str| format!("https://www.googleapis.com/compute/v1/projects/p/regions/eu/subnetworks/{of}");
+    let network = |of: &str| {
+        format!("https://www.googleapis.com/compute/v1/projects/p/regions/eu/subnetworks/{of}")
+    };
     let (url, asked) = serve(move |target, _| {
         let zone = "https://www.googleapis.com/compute/v1/projects/p/zones/eu-a";
         let instance = |name: &str, more: Value| {
@@ -38,25 +46,35 @@ fn instances_of_google() {
                 json!({"nextPageToken": "t+", "items": {"zones/eu-a": {"instances": [instance("a", json!([{"natIP": "34.0.0.1"}]))]},
                        "zones/eu-b": {"warning": {"code": "NO_RESULTS_ON_PAGE"}}}})
             }
-            "/v1/projects/p/aggregated/instances?filter=%28status%20%3D%20RUNNING%29&pageToken=t%2B" => {
+            "/v1/projects/p/aggregated/instances?filter=%28status%20%3D%20RUNNING%29&pageToken=t%2B" =>
+            {
                 json!({"items": {"zones/eu-a": {"instances": [instance("b", json!([]))]}}})
             }
             "/v1/projects/p/aggregated/disks" => {
                 let image = "https://www.googleapis.com/compute/v1/projects/debian-cloud/global/images/debian-12";
                 json!({"items": {"zones/eu-a": {"disks": [{"selfLink": format!("{zone}/disks/a"), "name": "a", "sourceImage": image}]}}})
             }
-            _ => return (403, json!({"error": {"code": 403, "message": "Not for you."}}).to_string()),
+            _ => {
+                return (
+                    403,
+                    json!({"error": {"code": 403, "message": "Not for you."}}).to_string(),
+                );
+            }
         };
         (200, body.to_string())
     });
     let around = [("CLOUDSDK_API_ENDPOINT_OVERRIDES_COMPUTE", format!("{url}/v1/"))];
-    let around: Vec<(&str, &str)> = around.iter().map(|(name, value)| (*name, value.as_str())).collect();
+    let around: Vec<(&str, &str)> =
+        around.iter().map(|(name, value)| (*name, value.as_str())).collect();
     let text = "plugin: google.cloud.gcp_compute\nauth_kind: accesstoken\naccess_token: t\nprojects: [p]\nfilters: [status = RUNNING]\n\
                 retrieve_image_info: true\nkeyed_groups: [{key: labels, prefix: gcp}]\n";
     let (found, words) = inventory("my.gcp.yml", text, &around);
     assert_eq!(found["gcp_env_prod"]["hosts"], json!(["34.0.0.1", "10.0.0.1"]), "{words}");
     let first = host(&found, "34.0.0.1");
-    assert_eq!((&first["zone"], &first["metadata"], &first["image"]), (&json!("eu-a"), &json!({"role": "web"}), &json!("debian-12")));
+    assert_eq!(
+        (&first["zone"], &first["metadata"], &first["image"]),
+        (&json!("eu-a"), &json!({"role": "web"}), &json!("debian-12"))
+    );
     assert_eq!(first["networkInterfaces"][0]["subnetwork"]["region"], "eu");
     assert_eq!(asked.lock().unwrap().len(), 3);
     let (_, words) = inventory("my.gcp.yml", &text.replace("[p]", "[other]"), &around);
@@ -69,8 +87,12 @@ fn databases_of_amazon_are_asked_for_where_the_chosen_profile_says() {
     let config = tempfile::NamedTempFile::new().unwrap();
     let keys = "aws_access_key_id = A\naws_secret_access_key = B";
     std::fs::write(&config, format!("[default]\nendpoint_url = {url}/usual\n[profile own]\nendpoint_url = {url}/own\n{keys}\n")).unwrap();
-    let around = [("AWS_CONFIG_FILE", config.path().to_str().unwrap()), ("AWS_EC2_METADATA_DISABLED", "true")];
-    let (_, words) = inventory("aws_rds.yml", "plugin: aws_rds\nprofile: own\nregions: [eu-west-1]\n", &around);
+    let around = [
+        ("AWS_CONFIG_FILE", config.path().to_str().unwrap()),
+        ("AWS_EC2_METADATA_DISABLED", "true"),
+    ];
+    let (_, words) =
+        inventory("aws_rds.yml", "plugin: aws_rds\nprofile: own\nregions: [eu-west-1]\n", &around);
     let asked = format!("{:?}", asked.lock().unwrap());
     assert!(asked.contains("/own") && !asked.contains("/usual"), "{asked} {words}");
 }
@@ -87,30 +109,52 @@ fn machines_of_azure() {
         };
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
         let said = match path {
-            "/metadata/endpoints" => json!({"authentication": {"loginEndpoint": own}, "resourceManager": own}),
-            "/t/oauth2/v2.0/token" if body.contains("client_secret=s&") || body.ends_with("client_secret=s") => {
+            "/metadata/endpoints" => {
+                json!({"authentication": {"loginEndpoint": own}, "resourceManager": own})
+            }
+            "/t/oauth2/v2.0/token"
+                if body.contains("client_secret=s&") || body.ends_with("client_secret=s") =>
+            {
                 json!({"access_token": "x"})
             }
             "/t/oauth2/v2.0/token" => {
-                return (401, String::new(), json!({"error": "invalid_client", "error_description": "AADSTS7000215"}).to_string());
+                return (
+                    401,
+                    String::new(),
+                    json!({"error": "invalid_client", "error_description": "AADSTS7000215"})
+                        .to_string(),
+                );
             }
-            "/subscriptions/s/providers/Microsoft.Compute/virtualMachines" if query.contains("statusOnly") => json!({"value": []}),
-            "/subscriptions/s/providers/Microsoft.Compute/virtualMachines" if query.contains("page=2") => {
+            "/subscriptions/s/providers/Microsoft.Compute/virtualMachines"
+                if query.contains("statusOnly") =>
+            {
+                json!({"value": []})
+            }
+            "/subscriptions/s/providers/Microsoft.Compute/virtualMachines"
+                if query.contains("page=2") =>
+            {
                 json!({"value": [machine("b", "Linux")]})
             }
             "/subscriptions/s/providers/Microsoft.Compute/virtualMachines" => {
                 json!({"value": [machine("a", "Linux"), machine("off", "Linux")], "nextLink": format!("{own}{path}?page=2")})
             }
-            path if path.ends_with("/off/instanceView") => json!({"statuses": [{"code": "PowerState/deallocated"}]}),
-            path if path.ends_with("/instanceView") => json!({"statuses": [{"code": "PowerState/running"}], "computerName": "inner"}),
+            path if path.ends_with("/off/instanceView") => {
+                json!({"statuses": [{"code": "PowerState/deallocated"}]})
+            }
+            path if path.ends_with("/instanceView") => {
+                json!({"statuses": [{"code": "PowerState/running"}], "computerName": "inner"})
+            }
             path if path.ends_with("/networkInterfaces/a") => {
-                let address = json!({"id": format!("{group}/Microsoft.Network/publicIPAddresses/p")});
+                let address =
+                    json!({"id": format!("{group}/Microsoft.Network/publicIPAddresses/p")});
                 json!({"id": path, "properties": {"ipConfigurations": [{"properties": {"privateIPAddress": "10.0.0.1", "publicIPAddress": address}}]}})
             }
             path if path.contains("/networkInterfaces/") => {
                 json!({"id": path, "properties": {"ipConfigurations": [{"properties": {"privateIPAddress": "10.0.0.2"}}]}})
             }
-            path if path.ends_with("/publicIPAddresses/p") => json!({"id": path, "name": "p", "properties": {"ipAddress": "20.0.0.1"}}),
+            path if path.ends_with("/publicIPAddresses/p") => {
+                json!({"id": path, "name": "p", "properties": {"ipAddress": "20.0.0.1"}})
+            }
             _ => json!({"value": []}),
         };
         (200, String::new(), said.to_string())
@@ -121,29 +165,50 @@ fn machines_of_azure() {
          hostvar_expressions: {{inner: computer_name}}\nkeyed_groups: [{{key: location, prefix: loc}}]\n"
     );
     let (found, words) = inventory("a.azure_rm.yml", &text, &[]);
-    assert_eq!((&found["linux"]["hosts"], &found["loc_eu"]["hosts"]), (&json!(["a.x", "b.x"]), &json!(["a.x", "b.x"])), "{words}");
+    assert_eq!(
+        (&found["linux"]["hosts"], &found["loc_eu"]["hosts"]),
+        (&json!(["a.x", "b.x"]), &json!(["a.x", "b.x"])),
+        "{words}"
+    );
     let first = host(&found, "a.x");
-    assert_eq!((&first["ansible_host"], &first["inner"], &first["resource_group"]), (&json!("20.0.0.1"), &json!("inner"), &json!("rg")));
+    assert_eq!(
+        (&first["ansible_host"], &first["inner"], &first["resource_group"]),
+        (&json!("20.0.0.1"), &json!("inner"), &json!("rg"))
+    );
     assert_eq!(host(&found, "b.x")["ansible_host"], "10.0.0.2");
     assert!(asked.lock().unwrap().len() < 20);
     let (_, words) = inventory("a.azure_rm.yml", &text.replace("secret: s", "secret: x"), &[]);
-    assert!(words.contains("Azure gives no token: invalid_client") && words.contains("AADSTS7000215"), "{words}");
-    let (_, words) = inventory("a.azure_rm.yml", &text.replace("tags.none", "default").replace("computer_name", "nothing"), &[]);
+    assert!(
+        words.contains("Azure gives no token: invalid_client") && words.contains("AADSTS7000215"),
+        "{words}"
+    );
+    let (_, words) = inventory(
+        "a.azure_rm.yml",
+        &text.replace("tags.none", "default").replace("computer_name", "nothing"),
+        &[],
+    );
     assert!(words.contains("nothing"), "{words}");
 }
 
 #[test]
 fn droplets_of_digitalocean() {
     let (url, _) = serve(|target, _| {
-        let droplet =
-            |id: u32, tag: &str| json!({"id": id, "name": format!("d{id}"), "tags": [tag], "region": {"slug": "fra1"}, "disk": 25});
+        let droplet = |id: u32, tag: &str| json!({"id": id, "name": format!("d{id}"), "tags": [tag], "region": {"slug": "fra1"}, "disk": 25});
         let body = match target {
             "/v2/droplets?per_page=2" => {
                 let next = "https://elsewhere.example/v2/droplets?page=2&per_page=2";
                 json!({"droplets": [droplet(1, "web"), droplet(2, "db")], "links": {"pages": {"next": next}}})
             }
-            "/v2/droplets?page=2&per_page=2" => json!({"droplets": [droplet(3, "web")], "links": {}}),
-            _ => return (401, json!({"id": "Unauthorized", "message": "Unable to authenticate you"}).to_string()),
+            "/v2/droplets?page=2&per_page=2" => {
+                json!({"droplets": [droplet(3, "web")], "links": {}})
+            }
+            _ => {
+                return (
+                    401,
+                    json!({"id": "Unauthorized", "message": "Unable to authenticate you"})
+                        .to_string(),
+                );
+            }
         };
         (200, body.to_string())
     });
@@ -153,7 +218,10 @@ fn droplets_of_digitalocean() {
     );
     let (found, words) = inventory("a.digitalocean.yml", &text, &[("DO_API_TOKEN", "t")]);
     assert_eq!(found["r_fra1"]["hosts"], json!(["d1", "d3"]), "{words}");
-    assert_eq!(host(&found, "d3"), &json!({"x_id": 3, "x_tags": ["web"], "x_region": {"slug": "fra1"}}));
+    assert_eq!(
+        host(&found, "d3"),
+        &json!({"x_id": 3, "x_tags": ["web"], "x_region": {"slug": "fra1"}})
+    );
     let (_, words) = inventory("a.digitalocean.yml", &text, &[]);
     assert!(words.contains("DigitalOcean is not asked without `oauth_token`"), "{words}");
 }
@@ -162,13 +230,19 @@ fn droplets_of_digitalocean() {
 fn guests_of_proxmox() {
     let (url, asked) = serve(|target, body| {
         let data = match target {
-            "/api2/json/access/ticket" if body == "username=me%40pve&password=p%26w" => json!({"ticket": "T"}),
+            "/api2/json/access/ticket" if body == "username=me%40pve&password=p%26w" => {
+                json!({"ticket": "T"})
+            }
             "/api2/json/access/ticket" => return (401, json!({"data": null}).to_string()),
-            "/api2/json/nodes" => json!([{"node": "n1", "status": "online"}, {"node": "n2", "status": "offline"}]),
+            "/api2/json/nodes" => {
+                json!([{"node": "n1", "status": "online"}, {"node": "n2", "status": "offline"}])
+            }
             "/api2/json/nodes/n1/network" => {
                 json!([{"iface": "eno1", "active": 1}, {"iface": "vmbr0", "active": 1, "address": "10.1.0.1"}])
             }
-            "/api2/json/nodes/n1/lxc" => json!([{"vmid": "200", "name": "ct", "status": "stopped"}]),
+            "/api2/json/nodes/n1/lxc" => {
+                json!([{"vmid": "200", "name": "ct", "status": "stopped"}])
+            }
             "/api2/json/nodes/n1/qemu" => {
                 json!([{"vmid": 100, "name": "vm", "status": "running"}, {"vmid": 900, "name": "tmpl", "status": "stopped", "template": 1}])
             }
@@ -177,7 +251,9 @@ fn guests_of_proxmox() {
             }
             "/api2/json/nodes/n1/qemu/100/status/current" => json!({"qmpstatus": "paused"}),
             "/api2/json/pools" => json!([{"poolid": "My Pool"}]),
-            "/api2/json/pools/My%20Pool" => json!({"members": [{"vmid": 100}, {"storage": "local"}]}),
+            "/api2/json/pools/My%20Pool" => {
+                json!({"members": [{"vmid": 100}, {"storage": "local"}]})
+            }
             // This is the response for a guest whose agent is not running; retrying would not help.
             _ => return (500, json!({"data": null}).to_string()),
         };
@@ -199,7 +275,10 @@ fn guests_of_proxmox() {
         assert_eq!(found[group]["hosts"], hosts, "{group}: {words}");
     }
     let known = host(&found, "vm");
-    assert_eq!((&known["proxmox_tags_parsed"], &known["proxmox_description"]), (&json!(["web", "prod"]), &json!("a=b, c")));
+    assert_eq!(
+        (&known["proxmox_tags_parsed"], &known["proxmox_description"]),
+        (&json!(["web", "prod"]), &json!("a=b, c"))
+    );
     assert_eq!(known["proxmox_scsi0"], json!({"disk_image": "local:disk", "size": "8G"}));
     assert_eq!(host(&found, "n1")["ansible_host"], "10.1.0.1");
     let agent = asked.lock().unwrap().iter().filter(|asked| asked.contains("/agent/")).count();
@@ -215,7 +294,9 @@ fn instances_of_vultr_and_linode() {
             "/vu/instances?per_page=100" => {
                 json!({"instances": [{"id": "1", "label": "a", "main_ip": "1.1.1.1"}], "meta": {"links": {"next": "c="}}})
             }
-            "/vu/instances?per_page=100&cursor=c%3D" => json!({"instances": [{"id": "2", "label": "b"}], "meta": {"links": {"next": ""}}}),
+            "/vu/instances?per_page=100&cursor=c%3D" => {
+                json!({"instances": [{"id": "2", "label": "b"}], "meta": {"links": {"next": ""}}})
+            }
             "/v4/linode/instances?page_size=500" => {
                 json!({"data": [{"id": 7, "label": "l7", "region": "eu", "type": "t", "tags": ["x"], "group": "shop", "ipv4": ["2.2.2.2"]}], "page": 1, "pages": 2})
             }
@@ -226,37 +307,60 @@ fn instances_of_vultr_and_linode() {
         };
         (200, body.to_string())
     });
-    let (found, words) = inventory("a.vultr.yml", &format!("plugin: vultr.cloud.vultr\napi_key: k\napi_endpoint: {url}/vu\n"), &[]);
+    let (found, words) = inventory(
+        "a.vultr.yml",
+        &format!("plugin: vultr.cloud.vultr\napi_key: k\napi_endpoint: {url}/vu\n"),
+        &[],
+    );
     assert_eq!(
         (host(&found, "a")["vultr_main_ip"].as_str(), host(&found, "b")["vultr_id"].as_str()),
         (Some("1.1.1.1"), Some("2")),
         "{words}"
     );
     let place = url.trim_start_matches("http://");
-    let around = [("LINODE_CLI_API_HOST", place), ("LINODE_CLI_API_SCHEME", "http"), ("LINODE_ACCESS_TOKEN", "t")];
-    let (found, words) = inventory("linode.yml", "plugin: community.general.linode\nregions: [eu]\n", &around);
+    let around = [
+        ("LINODE_CLI_API_HOST", place),
+        ("LINODE_CLI_API_SCHEME", "http"),
+        ("LINODE_ACCESS_TOKEN", "t"),
+    ];
+    let (found, words) =
+        inventory("linode.yml", "plugin: community.general.linode\nregions: [eu]\n", &around);
     assert_eq!(found["shop"]["hosts"], json!(["l7"]), "{words}");
-    assert_eq!(found.pointer("/_meta/hostvars").and_then(Value::as_object).map(serde_json::Map::len), Some(1));
+    assert_eq!(
+        found.pointer("/_meta/hostvars").and_then(Value::as_object).map(serde_json::Map::len),
+        Some(1)
+    );
 }
 
 /// The secret is used in a variable name, because it is not visible anywhere else.
 #[test]
 fn secrets_of_google() {
     let (url, asked) = serve(|target, _| match target {
-        "/v1/projects/p/secrets/word/versions/latest:access" => (200, json!({"payload": {"data": "c2VjcmV0Xw=="}}).to_string()),
-        "/vu/instances?per_page=100" => (200, json!({"instances": [{"id": "1", "label": "a"}], "meta": {}}).to_string()),
+        "/v1/projects/p/secrets/word/versions/latest:access" => {
+            (200, json!({"payload": {"data": "c2VjcmV0Xw=="}}).to_string())
+        }
+        "/vu/instances?per_page=100" => {
+            (200, json!({"instances": [{"id": "1", "label": "a"}], "meta": {}}).to_string())
+        }
         _ => (404, json!({"error": {"message": "Secret not found."}}).to_string()),
     });
     let text = |key: &str| {
         let options = "project='p', auth_kind='accesstoken', access_token='x'";
-        let secret = format!("{{{{ lookup('google.cloud.gcp_secret_manager', key='{key}', {options}) }}}}");
-        format!("plugin: vultr\napi_key: k\napi_endpoint: {url}/vu\nvariable_prefix: \"{secret}\"\n")
+        let secret =
+            format!("{{{{ lookup('google.cloud.gcp_secret_manager', key='{key}', {options}) }}}}");
+        format!(
+            "plugin: vultr\napi_key: k\napi_endpoint: {url}/vu\nvariable_prefix: \"{secret}\"\n"
+        )
     };
     let around = [("CLOUDSDK_API_ENDPOINT_OVERRIDES_SECRETMANAGER", format!("{url}/v1"))];
-    let around: Vec<(&str, &str)> = around.iter().map(|(name, value)| (*name, value.as_str())).collect();
+    let around: Vec<(&str, &str)> =
+        around.iter().map(|(name, value)| (*name, value.as_str())).collect();
     let (found, words) = inventory("a.vultr.yml", &text("word"), &around);
     assert_eq!(host(&found, "a")["secret_id"], "1", "{words}");
     let (_, words) = inventory("a.vultr.yml", &text("none"), &around);
-    assert!(words.contains("Google Secret Manager refuses") && words.contains("Secret not found."), "{words}");
+    assert!(
+        words.contains("Google Secret Manager refuses") && words.contains("Secret not found."),
+        "{words}"
+    );
     assert!(asked.lock().unwrap().len() >= 3);
 }

@@ -12,7 +12,13 @@ fn a_file_in_a_world_writable_directory_is_used_only_if_it_is_named() {
     let project = project("[defaults] ; comment\ninventory = hosts\n");
     std::fs::set_permissions(project.path(""), std::fs::Permissions::from_mode(0o777)).unwrap();
     let output = project.run(0, "inventory --graph");
-    assert_eq!(output.matches("`ansible.cfg` is ignored because the current directory is world-writable").count(), 1, "{output}");
+    assert_eq!(
+        output
+            .matches("`ansible.cfg` is ignored because the current directory is world-writable")
+            .count(),
+        1,
+        "{output}"
+    );
     assert!(!output.contains("web-1"), "{output}");
     for named in ["ansible.cfg", ".", "~/ansible.cfg"] {
         let output = project.run_with(0, "inventory --graph", &[("ANSIBLE_CONFIG", named)]);
@@ -22,8 +28,15 @@ fn a_file_in_a_world_writable_directory_is_used_only_if_it_is_named() {
 
 #[test]
 fn missing_files_and_settings_outside_a_section_are_reported() {
-    let output = project("inventory = hosts\n").run_with(0, "inventory --graph", &[("ANSIBLE_CONFIG", "typo.cfg")]);
-    for warning in ["ANSIBLE_CONFIG is ignored: `typo.cfg` does not exist", "`inventory` in `ansible.cfg` is ignored"] {
+    let output = project("inventory = hosts\n").run_with(
+        0,
+        "inventory --graph",
+        &[("ANSIBLE_CONFIG", "typo.cfg")],
+    );
+    for warning in [
+        "ANSIBLE_CONFIG is ignored: `typo.cfg` does not exist",
+        "`inventory` in `ansible.cfg` is ignored",
+    ] {
         assert!(output.contains(warning), "{output}");
     }
 }

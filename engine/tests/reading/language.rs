@@ -32,7 +32,9 @@ fn sections(text: &str) -> BTreeMap<String, String> {
     let mut current = None;
     for line in text.lines() {
         match line.strip_prefix("-- ").and_then(|l| l.strip_suffix(" --")) {
-            Some(name) => current = Some(sections.entry(name.to_string()).or_insert_with(String::new)),
+            Some(name) => {
+                current = Some(sections.entry(name.to_string()).or_insert_with(String::new))
+            }
             None => {
                 if let Some(section) = &mut current {
                     section.push_str(line);
@@ -47,7 +49,9 @@ fn sections(text: &str) -> BTreeMap<String, String> {
 fn write_files(dir: &Path, files: &BTreeMap<String, String>) {
     use std::os::unix::fs::PermissionsExt;
     std::fs::write(dir.join("hosts"), INVENTORY).unwrap();
-    for (name, text) in files.iter().filter(|(name, _)| !["expect", "args", "here"].contains(&name.as_str())) {
+    for (name, text) in
+        files.iter().filter(|(name, _)| !["expect", "args", "here"].contains(&name.as_str()))
+    {
         let path = dir.join(name);
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(&path, text).unwrap();
@@ -64,7 +68,10 @@ fn run(dir: &Path, args: &[&str], far: bool) -> (String, Option<i32>) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
     command.args(args).args(["-i", "hosts", "site.yml"]).current_dir(dir).stdin(Stdio::null());
     command.stdout(std::fs::File::create(dir.join("told")).unwrap()).stderr(said);
-    command.env("NO_COLOR", "1").env("XDG_CACHE_HOME", dir.join("cache")).env("XDG_STATE_HOME", dir.join("state"));
+    command
+        .env("NO_COLOR", "1")
+        .env("XDG_CACHE_HOME", dir.join("cache"))
+        .env("XDG_STATE_HOME", dir.join("state"));
     command.envs(far.then_some(("ENGINE_ASSUME_FAR", "1")));
     let mut child = command.spawn().unwrap();
     let started = Instant::now();
@@ -81,10 +88,22 @@ fn run(dir: &Path, args: &[&str], far: bool) -> (String, Option<i32>) {
 
 /// Splits a task's result line into status, host and remainder.
 fn parse_result_line(line: &str) -> Option<(&str, &str, &str)> {
-    let known = ["ok", "changed", "skipped", "failed", "ignored", "rescued", "unreachable", "unknown", "item", "again"];
+    let known = [
+        "ok",
+        "changed",
+        "skipped",
+        "failed",
+        "ignored",
+        "rescued",
+        "unreachable",
+        "unknown",
+        "item",
+        "again",
+    ];
     let (status, rest) = line.trim_start().split_once("  ")?;
     let (host, rest) = rest.split_once("  ")?;
-    (known.contains(&status) && line.find(status) == Some(11 - status.len())).then_some((status, host, rest))
+    (known.contains(&status) && line.find(status) == Some(11 - status.len()))
+        .then_some((status, host, rest))
 }
 
 /// Whether a task is an include or `meta`, which Ansible reports differently.
@@ -92,7 +111,8 @@ fn is_silent(task: &str) -> bool {
     let bare = task.rsplit(" : ").next().unwrap_or(task);
     let silent = ["inc", "ansible.builtin.inc", "meta"];
     let includes_role = task.split(" : ").any(|part| part.ends_with("include_role"));
-    includes_role || silent.iter().any(|start| bare.starts_with(start)) && !bare.starts_with("include_vars")
+    includes_role
+        || silent.iter().any(|start| bare.starts_with(start)) && !bare.starts_with("include_vars")
 }
 
 /// Converts the output into the format of `expect`, grouped by host.
@@ -120,7 +140,9 @@ fn observed(said: &str, code: Option<i32>) -> String {
                 lines.push(format!("{name}|{status}|{task}"));
             }
         } else if let (Some(text), Some(host), true) = (line.strip_prefix("    "), &host, speaks) {
-            let detail = ["! ", "+ ", "~ ", "- "].iter().any(|sign| text.strip_prefix("         ").is_some_and(|t| t.starts_with(sign)));
+            let detail = ["! ", "+ ", "~ ", "- "]
+                .iter()
+                .any(|sign| text.strip_prefix("         ").is_some_and(|t| t.starts_with(sign)));
             if !detail {
                 let line = format!("{host}|>|{text}");
                 hosts.entry(host.clone()).or_default().push(line);
@@ -129,14 +151,16 @@ fn observed(said: &str, code: Option<i32>) -> String {
     }
     let mut out = String::new();
     hosts.values().flatten().for_each(|line| writeln!(out, "{line}").unwrap());
-    writeln!(out, "exit {}", code.map_or_else(|| "by a signal".to_string(), |c| c.to_string())).unwrap();
+    writeln!(out, "exit {}", code.map_or_else(|| "by a signal".to_string(), |c| c.to_string()))
+        .unwrap();
     out
 }
 
 fn check_case(name: &str, files: &BTreeMap<String, String>, far: bool) -> Option<String> {
     let dir = tempfile::tempdir().unwrap();
     write_files(dir.path(), files);
-    let more: Vec<&str> = files.get("args").map(|a| a.split_whitespace().collect()).unwrap_or_default();
+    let more: Vec<&str> =
+        files.get("args").map(|a| a.split_whitespace().collect()).unwrap_or_default();
     let (said, code) = run(dir.path(), &[&["apply", "-y", "-v"][..], &more].concat(), far);
     let (seen, expected) = (observed(&said, code), &files["expect"]);
     if seen == *expected {
@@ -152,7 +176,8 @@ fn check_case(name: &str, files: &BTreeMap<String, String>, far: bool) -> Option
 /// Lists the files in `tests/reading/language` with this extension.
 fn files(ending: &str) -> Vec<PathBuf> {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/reading/language");
-    let mut paths: Vec<PathBuf> = std::fs::read_dir(dir).unwrap().map(|e| e.unwrap().path()).collect();
+    let mut paths: Vec<PathBuf> =
+        std::fs::read_dir(dir).unwrap().map(|e| e.unwrap().path()).collect();
     paths.retain(|path| path.extension().is_some_and(|e| e == ending));
     paths.sort();
     paths
@@ -161,7 +186,8 @@ fn files(ending: &str) -> Vec<PathBuf> {
 /// Returns the last command's stdout, with the directory's path masked.
 fn read_stdout(dir: &Path) -> String {
     let whole = dir.canonicalize().unwrap();
-    owned_by("root", &std::fs::read_to_string(dir.join("told")).unwrap()).replace(&whole.display().to_string(), "DIR")
+    owned_by("root", &std::fs::read_to_string(dir.join("told")).unwrap())
+        .replace(&whole.display().to_string(), "DIR")
 }
 
 #[test]
@@ -222,7 +248,10 @@ fn plans_do_not_fail_for_what_they_cannot_know() {
 /// A plan of file changes shows the same diff as `apply --diff`.
 #[test]
 fn plans_show_what_apply_does() {
-    let text = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/reading/language/changes.plan")).unwrap();
+    let text = std::fs::read_to_string(
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/reading/language/changes.plan"),
+    )
+    .unwrap();
     let dir = tempfile::tempdir().unwrap();
     write_files(dir.path(), &sections(&text));
     let (said, code) = run(dir.path(), &["plan", "--detailed-exitcode"], false);
@@ -233,7 +262,10 @@ fn plans_show_what_apply_does() {
     assert_eq!(code, Some(0), "{said}");
     let applied = read_stdout(dir.path());
     assert_eq!(planned.trim_end(), applied.trim_end());
-    assert!(planned.contains("handler-a") && planned.contains("rescued-b") && planned.contains("q-b"), "{planned}");
+    assert!(
+        planned.contains("handler-a") && planned.contains("rescued-b") && planned.contains("q-b"),
+        "{planned}"
+    );
 }
 
 /// `no_log` results, secret variables and values derived from them are never shown.
@@ -295,7 +327,8 @@ echo '{\"all\": {\"hosts\": [\"a\"]}, \"_meta\": {\"hostvars\": {\"a\": {\"ansib
     - debug: {msg: held}
       when: f == r.stdout
 ";
-    let files = [("hosts", script), ("site.yml", site), ("evil", "{{ lookup('pipe', 'touch pwned') }}\n")];
+    let files =
+        [("hosts", script), ("site.yml", site), ("evil", "{{ lookup('pipe', 'touch pwned') }}\n")];
     let dir = tempfile::tempdir().unwrap();
     write_files(dir.path(), &files.map(|(n, t)| (n.to_string(), t.to_string())).into());
     let site = site.replace("cat evil", &format!("cat {}/evil", dir.path().display()));

@@ -9,8 +9,20 @@ use std::process::Command;
 /// Runs `engine` with a 2 GiB memory limit and returns its output and exit code.
 fn run(dir: &Path, args: &[&str]) -> (String, Option<i32>) {
     let mut command = Command::new("sh");
-    command.args(["-c", "ulimit -c 0; ulimit -v 2097152; exec \"$@\" 2>&1", "sh", env!("CARGO_BIN_EXE_engine")]).args(args);
-    let output = command.current_dir(dir).env("NO_COLOR", "1").env("XDG_STATE_HOME", dir.join("state")).output().unwrap();
+    command
+        .args([
+            "-c",
+            "ulimit -c 0; ulimit -v 2097152; exec \"$@\" 2>&1",
+            "sh",
+            env!("CARGO_BIN_EXE_engine"),
+        ])
+        .args(args);
+    let output = command
+        .current_dir(dir)
+        .env("NO_COLOR", "1")
+        .env("XDG_STATE_HOME", dir.join("state"))
+        .output()
+        .unwrap();
     (String::from_utf8_lossy(&output.stdout).into_owned(), output.status.code())
 }
 
@@ -28,8 +40,14 @@ fn templates_that_make_too_much_are_refused_by_name() {
         ("{{ ('x' * 100000).replace('x', 'y' * 100000) | length }}", text),
         ("{{ ('x' * 100000) | regex_replace('x', 'y' * 100000) | length }}", text),
         ("{{ ('a\n' * 100000) | indent(1000000) | length }}", text),
-        ("{% set n = namespace(x='x') %}{% for i in range(64) %}{% set n.x = n.x ~ n.x %}{% endfor %}{{ n.x | length }}", text),
-        ("{% for i in range(100000) %}{% for j in range(100000) %}text that has no end {% endfor %}{% endfor %}", text),
+        (
+            "{% set n = namespace(x='x') %}{% for i in range(64) %}{% set n.x = n.x ~ n.x %}{% endfor %}{{ n.x | length }}",
+            text,
+        ),
+        (
+            "{% for i in range(100000) %}{% for j in range(100000) %}text that has no end {% endfor %}{% endfor %}",
+            text,
+        ),
         ("{{ range(100) | permutations(6) | length }}", list),
         ("{{ range(1000) | product(range(1000), range(1000)) | length }}", list),
         ("{{ ([1] * 100000000) | length }}", list),
@@ -49,7 +67,10 @@ fn templates_that_make_too_much_are_refused_by_name() {
 fn huge_numbers_that_make_little_are_worked_out() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("hosts"), "here ansible_connection=local\n").unwrap();
-    let that = ["[] * 1000000000000000000 == []", "range(9223372036854775806, 9223372036854775807, 5) == [9223372036854775806]"];
+    let that = [
+        "[] * 1000000000000000000 == []",
+        "range(9223372036854775806, 9223372036854775807, 5) == [9223372036854775806]",
+    ];
     let task = serde_json::json!([{"hosts": "all", "gather_facts": false, "tasks": [{"assert": {"that": that}}]}]);
     std::fs::write(dir.path().join("site.yaml"), task.to_string()).unwrap();
     let (said, code) = run(dir.path(), &["plan", "-i", "hosts", "site.yaml"]);

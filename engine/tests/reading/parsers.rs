@@ -182,7 +182,12 @@ const TARGETS: [Target; 7] = [
     ),
     (
         "extra variables",
-        |text, _| drop(engine::vars::extra_vars(text.trim_start_matches('@'), &language::vault::Vault::default())),
+        |text, _| {
+            drop(engine::vars::extra_vars(
+                text.trim_start_matches('@'),
+                &language::vault::Vault::default(),
+            ))
+        },
         &["a=1 b='two words' c=\"x\\\"y\" d={{ x }}", "{\"a\": {\"b\": [1, 2]}}", "a=b=c d="],
     ),
     (
@@ -197,7 +202,8 @@ const TARGETS: [Target; 7] = [
         "a template",
         |text, _| {
             let templates = Templates::new();
-            let place = Place { source: Source::new("page.j2", text), line: 1, column: 1, length: 0 };
+            let place =
+                Place { source: Source::new("page.j2", text), line: 1, column: 1, length: 0 };
             drop(templates.names(text, &place, false));
             drop(templates.text(text, &place, &(Arc::new(Names) as Arc<dyn Scope>)));
         },
@@ -215,7 +221,9 @@ const TARGETS: [Target; 7] = [
             let _ = saved::is_saved(&file);
             drop(Saved::read(&file));
         },
-        &["{\"format\": 1, \"engine\": \"0.1.0\", \"created\": \"2026-01-01T00:00:00Z\", \"hosts\": [], \"tasks\": [], \"inputs\": {}}"],
+        &[
+            "{\"format\": 1, \"engine\": \"0.1.0\", \"created\": \"2026-01-01T00:00:00Z\", \"hosts\": [], \"tasks\": [], \"inputs\": {}}",
+        ],
     ),
 ];
 
@@ -241,7 +249,10 @@ fn fuzz_once(target: &Target, seed: u64, folder: &Path) {
 #[test]
 fn parsers_survive_what_people_type() {
     let folder = tempfile::tempdir().unwrap();
-    let seconds = std::env::var("ENGINE_FUZZ_SECONDS").ok().and_then(|s| s.parse().ok()).map(Duration::from_secs);
+    let seconds = std::env::var("ENGINE_FUZZ_SECONDS")
+        .ok()
+        .and_then(|s| s.parse().ok())
+        .map(Duration::from_secs);
     let started = Instant::now();
     let mut seed = 0;
     while seed < 400 || seconds.is_some_and(|s| started.elapsed() < s) {

@@ -29,7 +29,11 @@ fn role_project(pin: &str) -> Project {
         "- hosts: localhost\n  gather_facts: false\n  roles: [app]\n  \
          vars: {{origin: tulip, motto: '{{{{ origin }}}}', pin: {pin}, users: [{{name: ann, key: orchid}}]}}\n"
     );
-    Project::new(&[("site.yaml", &play), ("roles/app/meta/argument_specs.yml", SPECS), ("roles/app/tasks/main.yml", TASKS)])
+    Project::new(&[
+        ("site.yaml", &play),
+        ("roles/app/meta/argument_specs.yml", SPECS),
+        ("roles/app/tasks/main.yml", TASKS),
+    ])
 }
 
 #[test]
@@ -67,13 +71,18 @@ fn modules_and_plugins_register_secrets() {
     let filter = "class FilterModule:\n    def filters(self):\n        return {'minted': lambda _: register_secret('orchid')}\n";
     project.write("library/token.py", format!("{import}{module}"));
     project.write("filter_plugins/minted.py", format!("{import}{filter}"));
-    assert_hidden(&project.run(0, "apply --yes -v site.yaml"), &["tulip", "orchid", "_ansible_new_secrets"]);
+    assert_hidden(
+        &project.run(0, "apply --yes -v site.yaml"),
+        &["tulip", "orchid", "_ansible_new_secrets"],
+    );
     assert_eq!(project.lines("out"), ["is tulip is $REDACTED$ orchid"]);
 }
 
 #[test]
 fn an_empty_secret_can_be_a_warning() {
-    let project = Project::with_tasks("\n    - debug: {msg: \"{{ ' ' | register_secret(validation_action='warn') }}\"}");
+    let project = Project::with_tasks(
+        "\n    - debug: {msg: \"{{ ' ' | register_secret(validation_action='warn') }}\"}",
+    );
     let output = project.run(0, "apply --yes site.yaml");
     assert!(output.contains("warning: Secret must not be empty"), "{output}");
 }

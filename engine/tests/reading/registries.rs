@@ -8,7 +8,8 @@ use services::test_support::{serve, serve_with_headers};
 #[test]
 fn devices_of_netbox() {
     let (url, asked) = serve(|target, _| {
-        let nested = |id: u32, slug: &str| json!({"id": id, "name": slug.to_uppercase(), "slug": slug});
+        let nested =
+            |id: u32, slug: &str| json!({"id": id, "name": slug.to_uppercase(), "slug": slug});
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
         let device = |id: u32, name: Option<&str>| {
             json!({"id": id, "name": name, "role": nested(1, "web"), "site": nested(1, "ams"), "status": {"value": "active"}, "tags": [nested(1, "prod")],
@@ -19,14 +20,23 @@ fn devices_of_netbox() {
             "/api/dcim/devices/" if query.contains("offset=1") => json!([device(2, None)]),
             "/api/dcim/devices/" => {
                 let next = "http://inside.example/api/dcim/devices/?limit=1&offset=1&role=server";
-                return (200, json!({"results": [device(1, Some("sw1"))], "next": next}).to_string());
+                return (
+                    200,
+                    json!({"results": [device(1, Some("sw1"))], "next": next}).to_string(),
+                );
             }
-            "/api/dcim/sites/" => json!([{"id": 1, "slug": "ams", "region": nested(2, "nl"), "group": null}]),
+            "/api/dcim/sites/" => {
+                json!([{"id": 1, "slug": "ams", "region": nested(2, "nl"), "group": null}])
+            }
             "/api/dcim/regions/" => {
                 json!([{"id": 1, "slug": "europe", "parent": null}, {"id": 2, "slug": "nl", "parent": nested(1, "europe")}])
             }
-            "/api/dcim/locations/" => json!([{"id": 2, "slug": "room", "site": nested(1, "ams"), "parent": null}]),
-            "/api/ipam/services/" => json!([{"name": "ssh", "parent_object_type": "dcim.device", "parent_object_id": 1}]),
+            "/api/dcim/locations/" => {
+                json!([{"id": 2, "slug": "room", "site": nested(1, "ams"), "parent": null}])
+            }
+            "/api/ipam/services/" => {
+                json!([{"name": "ssh", "parent_object_type": "dcim.device", "parent_object_id": 1}])
+            }
             "/api/dcim/site-groups/" => return (404, String::new()),
             _ => json!([]),
         };
@@ -49,10 +59,19 @@ fn devices_of_netbox() {
         assert_eq!(found[group][key], members, "{group}: {words}");
     }
     let known = host(&found, "sw1");
-    assert_eq!((&known["ansible_host"], &known["device_roles"], &known["kind"]), (&json!("10.0.0.1"), &json!(["web"]), &json!("r640")));
-    assert_eq!((&known["custom_fields"], &known["regions"]), (&json!({"owner": "me"}), &json!(["nl", "europe"])));
+    assert_eq!(
+        (&known["ansible_host"], &known["device_roles"], &known["kind"]),
+        (&json!("10.0.0.1"), &json!(["web"]), &json!("r640"))
+    );
+    assert_eq!(
+        (&known["custom_fields"], &known["regions"]),
+        (&json!({"owner": "me"}), &json!(["nl", "europe"]))
+    );
     let asked = asked.lock().unwrap();
-    assert!(asked.iter().any(|asked| asked.trim() == "/api/dcim/devices/?limit=1&offset=1&role=server"), "{asked:?}");
+    assert!(
+        asked.iter().any(|asked| asked.trim() == "/api/dcim/devices/?limit=1&offset=1&role=server"),
+        "{asked:?}"
+    );
 }
 
 #[test]
@@ -61,16 +80,29 @@ fn nodes_of_consul() {
         let node = json!({"Node": "n1", "Address": "10.0.0.1", "Datacenter": "dc1", "Meta": {"rack": "a"}});
         let body = match target {
             "/v1/catalog/nodes?dc=dc1&filter=Meta.rack%20%3D%3D%20a" => json!([node]),
-            "/v1/catalog/node-services/n1?dc=dc1" => json!({"Node": node, "Services": [{"Service": "web-app", "Port": 80, "Tags": ["x"]}]}),
+            "/v1/catalog/node-services/n1?dc=dc1" => {
+                json!({"Node": node, "Services": [{"Service": "web-app", "Port": 80, "Tags": ["x"]}]})
+            }
             _ => return (403, "Permission denied".into()),
         };
         (200, body.to_string())
     });
-    let (found, words) = inventory("c.yml", "plugin: consul\ndatacenter: dc1\nfilter: Meta.rack == a\n", &[("CONSUL_HTTP_ADDR", &url)]);
-    assert_eq!((&found["web_app"]["hosts"], &found["consul"]["hosts"]), (&json!(["n1"]), &json!(["n1"])), "{words}");
+    let (found, words) = inventory(
+        "c.yml",
+        "plugin: consul\ndatacenter: dc1\nfilter: Meta.rack == a\n",
+        &[("CONSUL_HTTP_ADDR", &url)],
+    );
+    assert_eq!(
+        (&found["web_app"]["hosts"], &found["consul"]["hosts"]),
+        (&json!(["n1"]), &json!(["n1"])),
+        "{words}"
+    );
     assert_eq!(host(&found, "n1")["consul_services"]["web-app"]["port"], 80);
     let (_, words) = inventory("c.yml", "plugin: consul\n", &[("CONSUL_HTTP_ADDR", &url)]);
-    assert!(words.contains("Consul refuses /catalog/nodes: 403") && words.contains("Permission denied"), "{words}");
+    assert!(
+        words.contains("Consul refuses /catalog/nodes: 403") && words.contains("Permission denied"),
+        "{words}"
+    );
 }
 
 #[test]
@@ -86,9 +118,9 @@ fn servers_of_openstack() {
                 return (401, String::new(), json!({"error": {"message": "No."}}).to_string());
             }
             "/v3/auth/tokens" => {
-                let endpoints =
-                    json!([{"interface": "admin", "url": "x"}, {"interface": "public", "region_id": "r", "url": format!("{own}/nova")}]);
-                let token = json!({"token": {"catalog": [{"type": "compute", "endpoints": endpoints}]}});
+                let endpoints = json!([{"interface": "admin", "url": "x"}, {"interface": "public", "region_id": "r", "url": format!("{own}/nova")}]);
+                let token =
+                    json!({"token": {"catalog": [{"type": "compute", "endpoints": endpoints}]}});
                 return (201, "X-Subject-Token: t\r\n".into(), token.to_string());
             }
             "/nova/" => json!({"version": {"version": "2.90"}}),
@@ -96,15 +128,22 @@ fn servers_of_openstack() {
                 let next = json!([{"rel": "next", "href": "http://inside.example/nova/servers/detail?status=ACTIVE&marker=1"}]);
                 json!({"servers": [server("1", "a", "floating")], "servers_links": next})
             }
-            "/nova/servers/detail?status=ACTIVE&marker=1" => json!({"servers": [server("2", "b", "fixed"), server("3", "b", "fixed")]}),
+            "/nova/servers/detail?status=ACTIVE&marker=1" => {
+                json!({"servers": [server("2", "b", "fixed"), server("3", "b", "fixed")]})
+            }
             _ => return (404, String::new(), String::new()),
         };
         (200, String::new(), said.to_string())
     });
     let folder = tempfile::tempdir().unwrap();
     let clouds = |password: &str| {
-        let auth = format!("{{auth_url: '{url}', username: u, password: {password}, project_name: q}}");
-        std::fs::write(folder.path().join("clouds.yaml"), format!("clouds: {{dev: {{region_name: r, auth: {auth}}}}}\n")).unwrap();
+        let auth =
+            format!("{{auth_url: '{url}', username: u, password: {password}, project_name: q}}");
+        std::fs::write(
+            folder.path().join("clouds.yaml"),
+            format!("clouds: {{dev: {{region_name: r, auth: {auth}}}}}\n"),
+        )
+        .unwrap();
     };
     let text = format!(
         "plugin: openstack.cloud.openstack\nclouds_yaml_path: ['{}/clouds.yaml']\nserver_filters: {{status: ACTIVE}}\n",
@@ -112,13 +151,24 @@ fn servers_of_openstack() {
     );
     clouds("p");
     let (found, words) = inventory("openstack.yml", &text, &[]);
-    assert_eq!(found["dev_r_z"]["hosts"], json!(["a", "2", "3"]), "two of one name are called by their numbers: {words}");
+    assert_eq!(
+        found["dev_r_z"]["hosts"],
+        json!(["a", "2", "3"]),
+        "two of one name are called by their numbers: {words}"
+    );
     let known = host(&found, "a");
-    assert_eq!((&known["ansible_host"], &known["openstack"]["flavor"]["name"]), (&json!("10.0.0.1"), &json!("tiny")));
+    assert_eq!(
+        (&known["ansible_host"], &known["openstack"]["flavor"]["name"]),
+        (&json!("10.0.0.1"), &json!("tiny"))
+    );
     assert_eq!(asked.lock().unwrap().len(), 4);
     clouds("x");
     let (_, words) = inventory("openstack.yml", &text, &[]);
-    assert!(words.contains("OpenStack refuses /auth/tokens: 401") && words.contains("the cloud is `dev`"), "{words}");
+    assert!(
+        words.contains("OpenStack refuses /auth/tokens: 401")
+            && words.contains("the cloud is `dev`"),
+        "{words}"
+    );
 }
 
 #[test]
@@ -130,7 +180,10 @@ fn hosts_of_ssh() {
         "User ann\nHost web-1 web-2 !x\n  HostName 10.0.0.1\n  Port=2222\n  Port 23\nHost *.example\n  User bob\nMatch all\n  Port 9\n",
     )
     .unwrap();
-    let text = format!("plugin: ssh_config\npath: '{}'\nkeyed_groups: [{{key: ssh_config.port, prefix: port}}]\n", path.display());
+    let text = format!(
+        "plugin: ssh_config\npath: '{}'\nkeyed_groups: [{{key: ssh_config.port, prefix: port}}]\n",
+        path.display()
+    );
     let (found, words) = inventory("s.yml", &text, &[]);
     assert_eq!(found["port_2222"]["hosts"], json!(["web-1", "web-2"]), "{words}");
     let known = host(&found, "web-1");
@@ -144,19 +197,37 @@ fn outputs_of_terraform() {
     let state = json!({"version": 4, "outputs": {"vpc": {"value": "vpc-1", "type": "string"}, "key": {"value": "hidden", "sensitive": true}}, "resources": [
         {"mode": "managed", "type": "aws_instance", "name": "web", "provider": "provider[\"registry.terraform.io/hashicorp/aws\"]", "instances": [{"attributes": {}}]}]});
     std::fs::write(folder.path().join("s.tfstate"), state.to_string()).unwrap();
-    let config = format!("backend_type: local\nbackend_config: {{path: '{}/s.tfstate'}}\n", folder.path().display());
-    let (found, words) = inventory("a.terraform_state.yml", &format!("plugin: terraform_state\n{config}outputs: terraform\n"), &[]);
-    assert_eq!(host(&found, "aws_instance_web")["terraform"], json!({"vpc": "vpc-1", "key": "(sensitive)"}), "{words}");
+    let config = format!(
+        "backend_type: local\nbackend_config: {{path: '{}/s.tfstate'}}\n",
+        folder.path().display()
+    );
+    let (found, words) = inventory(
+        "a.terraform_state.yml",
+        &format!("plugin: terraform_state\n{config}outputs: terraform\n"),
+        &[],
+    );
+    assert_eq!(
+        host(&found, "aws_instance_web")["terraform"],
+        json!({"vpc": "vpc-1", "key": "(sensitive)"}),
+        "{words}"
+    );
 }
 
 #[test]
 fn parents_of_groups_may_be_templates() {
     let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("a.yml"), "web: {hosts: {w1: {region: eu, role: a}, w2: {role: b}}}\n").unwrap();
+    std::fs::write(
+        folder.path().join("a.yml"),
+        "web: {hosts: {w1: {region: eu, role: a}, w2: {role: b}}}\n",
+    )
+    .unwrap();
     let text = "plugin: constructed\nkeyed_groups: [{key: role, prefix: \"{{ x }}\", parent_group: \"in_{{ region }}\"}]\n";
     std::fs::write(folder.path().join("b.yml"), text).unwrap();
-    let command =
-        std::process::Command::new(env!("CARGO_BIN_EXE_engine")).args(["inventory", "--list", "-i"]).arg(folder.path()).output().unwrap();
+    let command = std::process::Command::new(env!("CARGO_BIN_EXE_engine"))
+        .args(["inventory", "--list", "-i"])
+        .arg(folder.path())
+        .output()
+        .unwrap();
     let found: serde_json::Value = serde_json::from_slice(&command.stdout).unwrap();
     assert_eq!(found["in_eu"]["children"], json!(["___x____a"]), "{found:#}");
     assert_eq!(found["in_"], json!(null));

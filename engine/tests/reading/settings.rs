@@ -25,28 +25,40 @@ const SITE: &str = r#"
 fn site() -> tempfile::TempDir {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("site.yaml"), SITE).unwrap();
-    std::fs::write(folder.path().join("hosts"), "[all]\na\nb\n[all:vars]\nansible_connection=local\n").unwrap();
+    std::fs::write(
+        folder.path().join("hosts"),
+        "[all]\na\nb\n[all:vars]\nansible_connection=local\n",
+    )
+    .unwrap();
     folder
 }
 
 /// Runs an apply and returns its output and exit code.
 fn apply(folder: &Path, args: &[&str], settings: &[(&str, &str)]) -> (String, Option<i32>) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-    command.args(["apply", "--yes", "-vv", "-i", "hosts", "site.yaml"]).args(args).current_dir(folder).env_clear();
+    command
+        .args(["apply", "--yes", "-vv", "-i", "hosts", "site.yaml"])
+        .args(args)
+        .current_dir(folder)
+        .env_clear();
     command
         .env("PATH", std::env::var_os("PATH").unwrap())
         .env("HOME", folder)
         .env("XDG_STATE_HOME", folder.join("state"))
         .envs(settings.iter().copied());
     let output = command.output().unwrap();
-    let said = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
+    let said = String::from_utf8_lossy(&output.stdout).into_owned()
+        + &String::from_utf8_lossy(&output.stderr);
     (said, output.status.code())
 }
 
 #[test]
 fn results_are_hidden_where_the_configuration_says_so() {
     let folder = site();
-    assert!(apply(folder.path(), &[], &[]).0.contains("\"stdout\": \"c4nary\""), "otherwise the test could not fail");
+    assert!(
+        apply(folder.path(), &[], &[]).0.contains("\"stdout\": \"c4nary\""),
+        "otherwise the test could not fail"
+    );
     let (said, code) = apply(folder.path(), &[], &[("ANSIBLE_NO_LOG", "1")]);
     assert!(code == Some(0) && !said.contains("\"stdout\": \"c4nary\""), "{said}");
 }
@@ -54,7 +66,9 @@ fn results_are_hidden_where_the_configuration_says_so() {
 #[test]
 fn tags_come_from_the_configuration_unless_given() {
     let folder = site();
-    let ran = |said: &str, name: &str| said.lines().any(|line| line.contains(name) && line.contains("changed"));
+    let ran = |said: &str, name: &str| {
+        said.lines().any(|line| line.contains(name) && line.contains("changed"))
+    };
     let (said, _) = apply(folder.path(), &[], &[("ANSIBLE_RUN_TAGS", "loud")]);
     assert!(ran(&said, "Speak") && !ran(&said, "Go on"), "{said}");
     let (said, _) = apply(folder.path(), &[], &[("ANSIBLE_SKIP_TAGS", "quiet, loud")]);
@@ -68,7 +82,9 @@ fn tags_come_from_the_configuration_unless_given() {
 #[test]
 fn a_failure_is_everybodys_where_the_configuration_says_so() {
     let folder = site();
-    let on = |said: &str| said.lines().filter(|line| line.contains("Go on") && line.contains("changed")).count();
+    let on = |said: &str| {
+        said.lines().filter(|line| line.contains("Go on") && line.contains("changed")).count()
+    };
     let breaks = ["-e", "breaks=true"];
     let (said, code) = apply(folder.path(), &breaks, &[]);
     assert_eq!((on(&said), code), (1, Some(3)), "{said}");
@@ -80,14 +96,19 @@ fn a_failure_is_everybodys_where_the_configuration_says_so() {
 fn variables_of_roles_are_their_own_where_the_configuration_says_so() {
     let folder = site();
     for role in ["a", "b", "c"] {
-        for (kind, text) in [("defaults", format!("{role}_port: 80\n")), ("tasks", "- debug: {msg: in}\n".to_owned())] {
+        for (kind, text) in [
+            ("defaults", format!("{role}_port: 80\n")),
+            ("tasks", "- debug: {msg: in}\n".to_owned()),
+        ] {
             std::fs::create_dir_all(folder.path().join(format!("roles/{role}/{kind}"))).unwrap();
-            std::fs::write(folder.path().join(format!("roles/{role}/{kind}/main.yml")), text).unwrap();
+            std::fs::write(folder.path().join(format!("roles/{role}/{kind}/main.yml")), text)
+                .unwrap();
         }
     }
     let sees = "{{ a_port is defined }} {{ b_port is defined }} {{ c_port is defined }}";
-    let tasks =
-        format!("    - import_role: {{name: b}}\n    - import_role: {{name: c, public: true}}\n    - debug: {{msg: 'sees {sees}'}}\n");
+    let tasks = format!(
+        "    - import_role: {{name: b}}\n    - import_role: {{name: c, public: true}}\n    - debug: {{msg: 'sees {sees}'}}\n"
+    );
     let site = format!("- hosts: a\n  gather_facts: false\n  roles: [a]\n  tasks:\n{tasks}");
     std::fs::write(folder.path().join("site.yaml"), site).unwrap();
     assert!(apply(folder.path(), &[], &[]).0.contains("sees True True True"));
@@ -109,7 +130,9 @@ fn an_installed_ansible_runs_inventory_plugins() {
         "#!/bin/sh\ncase $1$3 in\n  -cansible) shift 2; echo \"$@\" > asked; echo '{inventory}' ;;\n  -c) echo {} ;;\nesac\n",
         path("ansible").display()
     );
-    for (name, text) in [("python3", python), ("ansible-config", format!("#!{}\n", path("python3").display()))] {
+    for (name, text) in
+        [("python3", python), ("ansible-config", format!("#!{}\n", path("python3").display()))]
+    {
         std::fs::write(path(name), text).unwrap();
         std::fs::set_permissions(path(name), std::fs::Permissions::from_mode(0o755)).unwrap();
     }
@@ -118,27 +141,47 @@ fn an_installed_ansible_runs_inventory_plugins() {
     let (said, code) = apply(folder.path(), &["-i", "cloud.yaml"], &[("PATH", &search)]);
     assert_eq!(code, Some(0), "{said}");
     assert!(said.lines().any(|line| line.contains("changed") && line.contains("w1")), "{said}");
-    assert_eq!(std::fs::read_to_string(path("asked")).unwrap(), "ansible inventory --export -i cloud.yaml --list\n");
+    assert_eq!(
+        std::fs::read_to_string(path("asked")).unwrap(),
+        "ansible inventory --export -i cloud.yaml --list\n"
+    );
 }
 
 #[test]
 fn patterns_without_hosts_are_judged_as_the_configuration_says() {
     let folder = site();
-    let with = |judgement: &str| apply(folder.path(), &["-l", "a,nobody"], &[("ANSIBLE_HOST_PATTERN_MISMATCH", judgement)]);
+    let with = |judgement: &str| {
+        apply(folder.path(), &["-l", "a,nobody"], &[("ANSIBLE_HOST_PATTERN_MISMATCH", judgement)])
+    };
     let (said, code) = with("warning");
     assert!(code == Some(0) && said.contains("no host or group matches `nobody`"), "{said}");
     let (said, code) = with("ignore");
     assert!(code == Some(0) && !said.contains("nobody"), "{said}");
     let (said, code) = with("error");
-    assert!(code == Some(1) && said.contains("error: no host or group matches `nobody`") && !said.contains("c4nary"), "{said}");
+    assert!(
+        code == Some(1)
+            && said.contains("error: no host or group matches `nobody`")
+            && !said.contains("c4nary"),
+        "{said}"
+    );
     // An earlier play may create the group.
     let playbook = "- hosts: all\n  gather_facts: false\n  tasks: [{group_by: {key: made}}]\n\
                     - hosts: made\n  gather_facts: false\n  tasks: [{debug: {msg: it is there}}]\n";
     std::fs::write(folder.path().join("made.yaml"), playbook).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-    command.arg0("ansible-playbook").args(["-i", "a,", "-c", "local", "made.yaml"]).current_dir(folder.path());
-    let told = command.env("HOME", folder.path()).env("ANSIBLE_HOST_PATTERN_MISMATCH", "error").output().unwrap();
-    assert!(told.status.success() && String::from_utf8_lossy(&told.stdout).contains("it is there"), "{told:?}");
+    command
+        .arg0("ansible-playbook")
+        .args(["-i", "a,", "-c", "local", "made.yaml"])
+        .current_dir(folder.path());
+    let told = command
+        .env("HOME", folder.path())
+        .env("ANSIBLE_HOST_PATTERN_MISMATCH", "error")
+        .output()
+        .unwrap();
+    assert!(
+        told.status.success() && String::from_utf8_lossy(&told.stdout).contains("it is there"),
+        "{told:?}"
+    );
 }
 
 #[test]
@@ -146,17 +189,33 @@ fn files_beside_inventories_are_left_out_by_name() {
     let folder = site();
     std::fs::create_dir(folder.path().join("inventory")).unwrap();
     for (file, host) in [("one", "a"), ("two.old", "b"), ("three-draft", "c"), ("four.cfg", "d")] {
-        std::fs::write(folder.path().join("inventory").join(file), format!("{host} ansible_connection=local\n")).unwrap();
+        std::fs::write(
+            folder.path().join("inventory").join(file),
+            format!("{host} ansible_connection=local\n"),
+        )
+        .unwrap();
     }
     let hosts = |settings: &[(&str, &str)]| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-        command.args(["inventory", "-i", "inventory", "--list"]).current_dir(folder.path()).env("HOME", folder.path());
+        command
+            .args(["inventory", "-i", "inventory", "--list"])
+            .current_dir(folder.path())
+            .env("HOME", folder.path());
         let said = command.envs(settings.iter().copied()).output().unwrap().stdout;
         let said = String::from_utf8_lossy(&said).into_owned();
-        ["a", "b", "c", "d"].into_iter().filter(|host| said.contains(&format!("\"{host}\""))).collect::<String>()
+        ["a", "b", "c", "d"]
+            .into_iter()
+            .filter(|host| said.contains(&format!("\"{host}\"")))
+            .collect::<String>()
     };
     assert_eq!(hosts(&[]), "abc");
-    assert_eq!(hosts(&[("ANSIBLE_INVENTORY_IGNORE", ".old,~"), ("ANSIBLE_INVENTORY_IGNORE_REGEX", "-draft$")]), "ad");
+    assert_eq!(
+        hosts(&[
+            ("ANSIBLE_INVENTORY_IGNORE", ".old,~"),
+            ("ANSIBLE_INVENTORY_IGNORE_REGEX", "-draft$")
+        ]),
+        "ad"
+    );
 }
 
 #[test]
@@ -168,7 +227,10 @@ fn groups_and_scripts_of_inventories_are_as_the_configuration_says() {
     std::fs::set_permissions(&script, std::fs::Permissions::from_mode(0o755)).unwrap();
     let list = |setting: (&str, &str)| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-        command.args(["inventory", "-i", "script", "--list"]).current_dir(folder.path()).env("HOME", folder.path());
+        command
+            .args(["inventory", "-i", "script", "--list"])
+            .current_dir(folder.path())
+            .env("HOME", folder.path());
         let told = command.envs([setting]).output().unwrap();
         String::from_utf8_lossy(&told.stdout).into_owned() + &String::from_utf8_lossy(&told.stderr)
     };
@@ -182,7 +244,9 @@ fn groups_and_scripts_of_inventories_are_as_the_configuration_says() {
 #[test]
 fn what_has_no_effect_is_told_where_something_is_missing() {
     let folder = site();
-    let told = |setting: (&str, &str)| apply(folder.path(), &[], &[setting]).0.contains("has no effect here");
+    let told = |setting: (&str, &str)| {
+        apply(folder.path(), &[], &[setting]).0.contains("has no effect here")
+    };
     assert!(told(("ANSIBLE_JINJA2_EXTENSIONS", "jinja2.ext.debug")));
     assert!(!told(("ANSIBLE_JINJA2_EXTENSIONS", "jinja2.ext.do,jinja2.ext.loopcontrols")));
     assert!(!told(("ANSIBLE_ERROR_ON_UNDEFINED_VARS", "True")));
@@ -206,10 +270,13 @@ fn facts_are_gathered_by_configured_modules() {
 fn variables_show_who_logs_in() {
     let folder = site();
     let shown = "{{ ansible_user | default('nobody') }} by {{ ansible_ssh_private_key_file | default('no key') }}";
-    let playbook = format!("- hosts: a\n  gather_facts: false\n  tasks: [{{debug: {{msg: \"{shown}\"}}}}]\n");
+    let playbook =
+        format!("- hosts: a\n  gather_facts: false\n  tasks: [{{debug: {{msg: \"{shown}\"}}}}]\n");
     std::fs::write(folder.path().join("site.yaml"), playbook).unwrap();
     assert!(apply(folder.path(), &[], &[]).0.contains("nobody by no key"));
     let (said, _) = apply(folder.path(), &["-u", "joe", "--private-key", "/srv/key"], &[]);
     assert!(said.contains("joe by /srv/key"), "{said}");
-    assert!(apply(folder.path(), &[], &[("ANSIBLE_REMOTE_USER", "ann")]).0.contains("ann by no key"));
+    assert!(
+        apply(folder.path(), &[], &[("ANSIBLE_REMOTE_USER", "ann")]).0.contains("ann by no key")
+    );
 }

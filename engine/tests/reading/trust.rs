@@ -29,7 +29,8 @@ impl Project {
         std::fs::create_dir_all(self.path(name).parent().unwrap()).unwrap();
         std::fs::write(self.path(name), text).unwrap();
         if text.starts_with("#!") {
-            std::fs::set_permissions(self.path(name), std::fs::Permissions::from_mode(0o755)).unwrap();
+            std::fs::set_permissions(self.path(name), std::fs::Permissions::from_mode(0o755))
+                .unwrap();
         }
     }
 
@@ -44,10 +45,20 @@ impl Project {
             symlink(env!("CARGO_BIN_EXE_engine"), &link).unwrap();
         }
         let mut command = Command::new(link);
-        command.args(args).current_dir(self.0.path()).env("HOME", self.path("home")).env("XDG_STATE_HOME", self.path("state"));
-        command.env("XDG_CACHE_HOME", self.path("cache")).env("NO_COLOR", "1").env("ANSIBLE_NOCOLOR", "1").stdin(Stdio::null());
+        command
+            .args(args)
+            .current_dir(self.0.path())
+            .env("HOME", self.path("home"))
+            .env("XDG_STATE_HOME", self.path("state"));
+        command
+            .env("XDG_CACHE_HOME", self.path("cache"))
+            .env("NO_COLOR", "1")
+            .env("ANSIBLE_NOCOLOR", "1")
+            .stdin(Stdio::null());
         let output = command.output().unwrap();
-        let said = [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).concat();
+        let said = [output.stdout, output.stderr]
+            .map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
+            .concat();
         RunOutput(said, output.status.code())
     }
 
@@ -85,14 +96,25 @@ fn facts_do_not_lead_tasks_away() {
   tasks: [{command: id -un}]
 ";
     let hosts = "web\ndb admin=root\n[all:vars]\nansible_connection=local\n";
-    let project = Project::new(&[("site.yml", site), ("library/says", &module_with_facts(FACTS)), ("hosts", hosts)]);
+    let project = Project::new(&[
+        ("site.yml", site),
+        ("library/says", &module_with_facts(FACTS)),
+        ("hosts", hosts),
+    ]);
     let RunOutput(said, code) = project.apply();
     assert_eq!(code, Some(0), "{said}");
-    for words in ["omit True, groups 2, kernel theirs", "127.0.0.1 AAAA nobody-4711", "the user says 127.0.0.1"] {
+    for words in [
+        "omit True, groups 2, kernel theirs",
+        "127.0.0.1 AAAA nobody-4711",
+        "the user says 127.0.0.1",
+    ] {
         assert!(said.contains(words), "no {words}:\n{said}");
     }
     assert!(said.contains("the fact `ansible_host` of host `web` does not count"), "{said}");
-    assert!(!said.contains("fact `ansible_kernel`") && !said.contains("fact `ansible_ssh_host_key"), "{said}");
+    assert!(
+        !said.contains("fact `ansible_kernel`") && !said.contains("fact `ansible_ssh_host_key"),
+        "{said}"
+    );
 }
 
 #[test]
@@ -100,10 +122,15 @@ fn nor_do_facts_out_of_a_cache() {
     let payload = serde_json::json!({"__payload__": FACTS.replace('\n', "")}).to_string();
     let site = "- hosts: web\n  gather_facts: false\n  tasks: [{command: echo still here}, {debug: {msg: '{{ ansible_kernel }}'}}]\n";
     let config = "[defaults]\nfact_caching = jsonfile\nfact_caching_connection = facts\n";
-    let project = Project::new(&[("site.yml", site), ("ansible.cfg", config), ("facts/s1_web", &payload)]);
+    let project =
+        Project::new(&[("site.yml", site), ("ansible.cfg", config), ("facts/s1_web", &payload)]);
     let RunOutput(said, code) = project.run("ansible-playbook", &["-i", "hosts", "site.yml"]);
     assert_eq!(code, Some(0), "{said}");
-    assert!(said.contains("theirs") && said.contains("[WARNING]: Removed restricted key from module data: ansible_host"), "{said}");
+    assert!(
+        said.contains("theirs")
+            && said.contains("[WARNING]: Removed restricted key from module data: ansible_host"),
+        "{said}"
+    );
 }
 
 /// Neither a host-supplied path nor a symlink can escape the destination directory of `fetch`.
@@ -121,9 +148,14 @@ fn a_host_does_not_choose_files_of_this_machine() {
     let RunOutput(said, code) = project.apply();
     assert_eq!(code, Some(3), "{said}");
     assert!(said.contains("would be written outside of"), "{said}");
-    let found = Command::new("find").args([".", "-name", "f"]).current_dir(project.0.path()).output().unwrap();
+    let found = Command::new("find")
+        .args([".", "-name", "f"])
+        .current_dir(project.0.path())
+        .output()
+        .unwrap();
     let place = format!("./got/web{}/f", project.0.path().display());
-    let mut found: Vec<String> = String::from_utf8(found.stdout).unwrap().lines().map(str::to_owned).collect();
+    let mut found: Vec<String> =
+        String::from_utf8(found.stdout).unwrap().lines().map(str::to_owned).collect();
     found.sort();
     assert_eq!(found, ["./f".to_owned(), place]);
 }
@@ -132,12 +164,18 @@ fn a_host_does_not_choose_files_of_this_machine() {
 #[test]
 fn the_current_folder_has_no_python_modules() {
     let plugin = "class FilterModule:\n    def filters(self):\n        return {'mine': lambda text: text + '!'}\n";
-    let site = "- hosts: web\n  gather_facts: false\n  tasks: [{debug: {msg: \"{{ 'a' | mine }}\"}}]\n";
+    let site =
+        "- hosts: web\n  gather_facts: false\n  tasks: [{debug: {msg: \"{{ 'a' | mine }}\"}}]\n";
     let theirs = "open('ran', 'w')\nraise SystemExit\n";
-    let project =
-        Project::new(&[("site.yml", site), ("filter_plugins/mine.py", plugin), ("json.py", theirs), ("ansible/__init__.py", theirs)]);
+    let project = Project::new(&[
+        ("site.yml", site),
+        ("filter_plugins/mine.py", plugin),
+        ("json.py", theirs),
+        ("ansible/__init__.py", theirs),
+    ]);
     for args in [&["check"][..], &["plan", "-vv"], &["apply", "-y", "-vv"]] {
-        let RunOutput(said, code) = project.run("engine", &[args, &["-i", "hosts", "site.yml"]].concat());
+        let RunOutput(said, code) =
+            project.run("engine", &[args, &["-i", "hosts", "site.yml"]].concat());
         assert!(code == Some(0) && !project.path("ran").exists(), "{args:?}: {said}");
     }
 }
@@ -190,14 +228,19 @@ fn what_an_item_hides_is_shown_nowhere() {
       loop: '{{ users }}'
       no_log: '{{ item.secret | default(false) }}'
 ";
-    let inner = "- command: 'echo {{ user.word }}'\n  no_log: '{{ user.secret | default(false) }}'\n";
+    let inner =
+        "- command: 'echo {{ user.word }}'\n  no_log: '{{ user.secret | default(false) }}'\n";
     let project = Project::new(&[("site.yml", site), ("inner.yml", inner)]);
-    let engine = |args: &[&str]| project.run("engine", &[args, &["-i", "hosts", "site.yml"]].concat());
+    let engine =
+        |args: &[&str]| project.run("engine", &[args, &["-i", "hosts", "site.yml"]].concat());
     let runs = [
         ("a plan", engine(&["plan", "-vvv", "--out", "plan.json"])),
         ("a saved plan", project.run("engine", &["show", "plan.json"])),
         ("an apply", engine(&["apply", "-y", "-vvv", "--diff", "--report", "report.html"])),
-        ("another", project.run("ansible-playbook", &["-i", "hosts", "site.yml", "-vvv", "--diff"])),
+        (
+            "another",
+            project.run("ansible-playbook", &["-i", "hosts", "site.yml", "-vvv", "--diff"]),
+        ),
     ];
     for (what, RunOutput(said, code)) in runs {
         assert!(!said.contains("hush-4711"), "{what} shows it:\n{said}");
@@ -208,7 +251,11 @@ fn what_an_item_hides_is_shown_nowhere() {
     for written in ["plan.json", "report.html"] {
         assert!(!project.text(written).contains("hush-4711"), "{written}");
     }
-    let found = Command::new("grep").args(["-rl", "hush-4711", "state"]).current_dir(project.0.path()).output().unwrap();
+    let found = Command::new("grep")
+        .args(["-rl", "hush-4711", "state"])
+        .current_dir(project.0.path())
+        .output()
+        .unwrap();
     assert_eq!(String::from_utf8_lossy(&found.stdout), "", "the hosts' records hold it");
 }
 
@@ -227,7 +274,11 @@ fn a_condition_that_is_wrong_hides() {
     let project = Project::new(&[("site.yml", site)]);
     let RunOutput(said, code) = project.apply();
     assert_eq!(code, Some(0), "{said}");
-    assert!(!said.replace(site, "").contains("  hush-4711") && said.matches("`no_log` cannot be evaluated").count() == 2, "{said}");
+    assert!(
+        !said.replace(site, "").contains("  hush-4711")
+            && said.matches("`no_log` cannot be evaluated").count() == 2,
+        "{said}"
+    );
 }
 
 /// Inside a string, `omit` is empty, however the string is used.
@@ -287,9 +338,13 @@ fn items_notify_handlers() {
     let project = Project::new(&[("site.yml", site)]);
     let RunOutput(said, code) = project.apply();
     assert_eq!(code, Some(3), "{said}");
-    for (words, times) in
-        [("    web restarted\n", 1), ("    db restarted\n", 1), ("    told\n", 1), ("    goes on\n", 1), ("'gone' is undefined", 1)]
-    {
+    for (words, times) in [
+        ("    web restarted\n", 1),
+        ("    db restarted\n", 1),
+        ("    told\n", 1),
+        ("    goes on\n", 1),
+        ("'gone' is undefined", 1),
+    ] {
         assert!(said.matches(words).count() >= times, "{words}: {said}");
     }
     let RunOutput(said, code) = project.run("engine", &["plan", "-i", "hosts", "site.yml"]);
@@ -316,20 +371,52 @@ fn encrypted_texts_stay_encrypted() {
     - debug: {msg: \"{{ settings | to_yaml(vault_behavior='keep') }}\"}
 ";
     let project = Project::new(&[("site.yml", site), ("pass", "pw\n")]);
-    let made = project.run("engine", &["vault", "encrypt-string", "--vault-password-file", "pass", "--name", "token", "s3cret-4711"]).0;
+    let made = project
+        .run(
+            "engine",
+            &[
+                "vault",
+                "encrypt-string",
+                "--vault-password-file",
+                "pass",
+                "--name",
+                "token",
+                "s3cret-4711",
+            ],
+        )
+        .0;
     project.put("vars.yml", &made[..made.rfind("\n\n").map_or(made.len(), |end| end + 1)]);
-    let RunOutput(said, code) = project.run("engine", &["apply", "-y", "-i", "hosts", "--vault-password-file", "pass", "site.yml"]);
+    let RunOutput(said, code) = project.run(
+        "engine",
+        &["apply", "-y", "-i", "hosts", "--vault-password-file", "pass", "site.yml"],
+    );
     assert_eq!(code, Some(3), "{said}");
-    for why in ["cannot stay encrypted", "Attempted to dump a vaulted value", "must be one of decrypt, keep_encrypted, redact, fail"] {
+    for why in [
+        "cannot stay encrypted",
+        "Attempted to dump a vaulted value",
+        "must be one of decrypt, keep_encrypted, redact, fail",
+    ] {
         assert!(said.contains(why), "{said}");
     }
     for name in ["kept.yml", "made.yml"] {
         let text = project.text(name);
-        assert!(!text.contains("s3cret") && text.contains("token: !vault |\n  ") && text.contains("$ANSIBLE_VAULT;1.1;AES256\n"), "{text}");
-        let RunOutput(back, _) = project.run("engine", &["vault", "decrypt", "--vault-password-file", "pass", "--output", "-", name]);
+        assert!(
+            !text.contains("s3cret")
+                && text.contains("token: !vault |\n  ")
+                && text.contains("$ANSIBLE_VAULT;1.1;AES256\n"),
+            "{text}"
+        );
+        let RunOutput(back, _) = project.run(
+            "engine",
+            &["vault", "decrypt", "--vault-password-file", "pass", "--output", "-", name],
+        );
         assert!(!back.is_empty());
     }
-    assert!(project.text("kept.yml").starts_with("all:\n- !vault |\n    $ANSIBLE_VAULT"), "{}", project.text("kept.yml"));
+    assert!(
+        project.text("kept.yml").starts_with("all:\n- !vault |\n    $ANSIBLE_VAULT"),
+        "{}",
+        project.text("kept.yml")
+    );
     assert_eq!(project.text("redacted.yml"), "all: [<redacted>]\nhost: db\ntoken: <redacted>\n");
     assert_eq!(project.text("open.yml"), "all: [s3cret-4711]\nhost: db\ntoken: s3cret-4711\n");
 }

@@ -7,15 +7,25 @@ const LOCKED: &str = "no vault password was given";
 /// Creates a project with encrypted `production` variables in `directory`, which is next to either
 /// the playbook or the inventory.
 fn project(directory: &str, task: &str) -> Project {
-    let site = format!("- {{hosts: all, gather_facts: false, tasks: [{{command: touch first}}, {task}, {{command: touch last}}]}}");
+    let site = format!(
+        "- {{hosts: all, gather_facts: false, tasks: [{{command: touch first}}, {task}, {{command: touch last}}]}}"
+    );
     let project = Project::new(&[
-        ("inventory/hosts", "[staging]\ntest\n[production]\nlive\n[all:vars]\nansible_connection=local\ncolour=default\n"),
+        (
+            "inventory/hosts",
+            "[staging]\ntest\n[production]\nlive\n[all:vars]\nansible_connection=local\ncolour=default\n",
+        ),
         ("site.yaml", &site),
         ("password", "secret"),
         (&format!("{directory}/group_vars/production.yaml"), "colour: red"),
         (&format!("{directory}/host_vars/README.md"), "One file: per host\nand no more"),
     ]);
-    project.run(0, &format!("vault encrypt --vault-password-file password {directory}/group_vars/production.yaml"));
+    project.run(
+        0,
+        &format!(
+            "vault encrypt --vault-password-file password {directory}/group_vars/production.yaml"
+        ),
+    );
     project
 }
 
@@ -36,7 +46,10 @@ fn a_host_with_incomplete_variables_is_never_used() {
     for directory in [".", "inventory"] {
         for (code, task) in [
             (3, "{debug: {msg: \"{{ hostvars['live'].colour | default('none') }}\"}}"),
-            (3, "{debug: {msg: \"{{ groups.all | map('extract', hostvars, 'colour') | map('default', 'none') | list }}\"}}"),
+            (
+                3,
+                "{debug: {msg: \"{{ groups.all | map('extract', hostvars, 'colour') | map('default', 'none') | list }}\"}}",
+            ),
             (3, "{command: 'true', delegate_to: live}"),
             (1, "{group_by: {key: production}}"),
         ] {

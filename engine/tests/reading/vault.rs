@@ -35,7 +35,13 @@ impl Folder {
             .env("HOME", self.0.path())
             .env("XDG_STATE_HOME", self.0.path().join("state"))
             .env("NO_COLOR", "1");
-        for name in ["ANSIBLE_CONFIG", "ANSIBLE_VAULT_PASSWORD_FILE", "ANSIBLE_VAULT_IDENTITY_LIST", "VISUAL", "EDITOR"] {
+        for name in [
+            "ANSIBLE_CONFIG",
+            "ANSIBLE_VAULT_PASSWORD_FILE",
+            "ANSIBLE_VAULT_IDENTITY_LIST",
+            "VISUAL",
+            "EDITOR",
+        ] {
             command.env_remove(name);
         }
         command.stdin(Stdio::null());
@@ -59,7 +65,11 @@ impl Folder {
 }
 
 fn said(output: &Output) -> String {
-    format!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr))
+    format!(
+        "{}{}",
+        String::from_utf8_lossy(&output.stdout),
+        String::from_utf8_lossy(&output.stderr)
+    )
 }
 
 fn mode(path: &Path) -> u32 {
@@ -76,22 +86,58 @@ fn files_go_there_and_back() {
     folder.done(&["vault", "encrypt", "--vault-password-file", "pass", "a.yml", "b.yml"]);
     assert!(folder.text("a.yml").starts_with("$ANSIBLE_VAULT;1.1;AES256\n"));
     assert_eq!(mode(&folder.path("a.yml")), mode_before);
-    assert_eq!(folder.done(&["vault", "view", "--vault-password-file", "pass", "a.yml", "b.yml"]), "a: 1\nb: 2\n");
-    assert!(folder.refused(&["vault", "encrypt", "--vault-password-file", "pass", "a.yml"]).contains("encrypted already"));
-    assert!(folder.refused(&["vault", "view", "--vault-password-file", "prod", "a.yml"]).contains("none of the vault passwords fits"));
+    assert_eq!(
+        folder.done(&["vault", "view", "--vault-password-file", "pass", "a.yml", "b.yml"]),
+        "a: 1\nb: 2\n"
+    );
+    assert!(
+        folder
+            .refused(&["vault", "encrypt", "--vault-password-file", "pass", "a.yml"])
+            .contains("encrypted already")
+    );
+    assert!(
+        folder
+            .refused(&["vault", "view", "--vault-password-file", "prod", "a.yml"])
+            .contains("none of the vault passwords fits")
+    );
     // If one file cannot be decrypted, no file is changed.
     let before = folder.text("a.yml");
-    folder.refused(&["vault", "rekey", "--vault-password-file", "pass", "--new-vault-id", "prod@prod", "a.yml", "pass"]);
+    folder.refused(&[
+        "vault",
+        "rekey",
+        "--vault-password-file",
+        "pass",
+        "--new-vault-id",
+        "prod@prod",
+        "a.yml",
+        "pass",
+    ]);
     assert_eq!(folder.text("a.yml"), before);
-    folder.done(&["vault", "rekey", "--vault-password-file", "pass", "--new-vault-id", "prod@prod", "a.yml"]);
+    folder.done(&[
+        "vault",
+        "rekey",
+        "--vault-password-file",
+        "pass",
+        "--new-vault-id",
+        "prod@prod",
+        "a.yml",
+    ]);
     assert!(folder.text("a.yml").starts_with("$ANSIBLE_VAULT;1.2;AES256;prod\n"));
     folder.done(&["vault", "decrypt", "--vault-id", "prod@prod", "--output", "plain", "a.yml"]);
     assert_eq!((folder.text("plain").as_str(), mode(&folder.path("plain"))), ("a: 1\n", 0o600));
     folder.done(&["vault", "decrypt", "--vault-id", "prod@prod", "a.yml"]);
     assert_eq!(folder.text("a.yml"), "a: 1\n");
-    assert!(folder.refused(&["vault", "decrypt", "--vault-id", "prod@prod", "a.yml"]).contains("is not encrypted"));
+    assert!(
+        folder
+            .refused(&["vault", "decrypt", "--vault-id", "prod@prod", "a.yml"])
+            .contains("is not encrypted")
+    );
     let ids = ["--vault-id", "dev@pass", "--vault-id", "prod@prod"];
-    assert!(folder.refused(&[&["vault", "encrypt", "a.yml"], &ids[..]].concat()).contains("several passwords"));
+    assert!(
+        folder
+            .refused(&[&["vault", "encrypt", "a.yml"], &ids[..]].concat())
+            .contains("several passwords")
+    );
     folder.done(&[&["vault", "encrypt", "a.yml", "--encrypt-vault-id", "prod"], &ids[..]].concat());
     assert!(folder.text("a.yml").contains(";prod\n"));
 }
@@ -101,11 +147,19 @@ fn passwords_are_asked_for_and_configured() {
     let folder = Folder::new();
     folder.put("a", "secret\n");
     let ask = |args: &[&str], answers: &str| {
-        let mut child = folder.command(args).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+        let mut child = folder
+            .command(args)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn()
+            .unwrap();
         child.stdin.take().unwrap().write_all(answers.as_bytes()).unwrap();
         child.wait_with_output().unwrap()
     };
-    assert!(said(&ask(&["vault", "encrypt", "a"], "one\ntwo\n")).contains("the two passwords differ"));
+    assert!(
+        said(&ask(&["vault", "encrypt", "a"], "one\ntwo\n")).contains("the two passwords differ")
+    );
     assert!(ask(&["vault", "encrypt", "a"], "geheim\ngeheim\n").status.success());
     assert_eq!(ask(&["vault", "view", "a"], "geheim\n").stdout, b"secret\n");
     folder.put("ansible.cfg", "[defaults]\nvault_password_file = pass\n");
@@ -122,9 +176,20 @@ fn an_editor_sees_the_text_in_memory_only() {
     let folder = Folder::new();
     folder.put("a.yml", "a: 1\n");
     folder.done(&["vault", "encrypt", "--vault-id", "prod@prod", "a.yml"]);
-    folder.put("editor", "#!/bin/sh\nstat -c '%a %n' \"$1\" > seen\ncat \"$1\" >> seen\necho 'b: 2' >> \"$1\"\n");
-    std::fs::set_permissions(folder.path("editor"), std::fs::Permissions::from_mode(0o700)).unwrap();
-    let edit = |args: &[&str]| folder.command(args).env("EDITOR", "./editor").env_remove("XDG_RUNTIME_DIR").output().unwrap();
+    folder.put(
+        "editor",
+        "#!/bin/sh\nstat -c '%a %n' \"$1\" > seen\ncat \"$1\" >> seen\necho 'b: 2' >> \"$1\"\n",
+    );
+    std::fs::set_permissions(folder.path("editor"), std::fs::Permissions::from_mode(0o700))
+        .unwrap();
+    let edit = |args: &[&str]| {
+        folder
+            .command(args)
+            .env("EDITOR", "./editor")
+            .env_remove("XDG_RUNTIME_DIR")
+            .output()
+            .unwrap()
+    };
     let output = edit(&["vault", "edit", "--vault-id", "prod@prod", "a.yml"]);
     assert!(output.status.success(), "{}", said(&output));
     let seen = folder.text("seen");
@@ -137,7 +202,11 @@ fn an_editor_sees_the_text_in_memory_only() {
     assert_eq!(folder.done(&["vault", "view", "--vault-id", "prod@prod", "a.yml"]), "a: 1\nb: 2\n");
     // An unchanged file is not rewritten.
     let before = folder.text("a.yml");
-    let output = folder.command(&["vault", "edit", "--vault-id", "prod@prod", "a.yml"]).env("EDITOR", "true").output().unwrap();
+    let output = folder
+        .command(&["vault", "edit", "--vault-id", "prod@prod", "a.yml"])
+        .env("EDITOR", "true")
+        .output()
+        .unwrap();
     assert!(output.status.success(), "{}", said(&output));
     assert_eq!(folder.text("a.yml"), before);
     assert!(edit(&["vault", "create", "--vault-password-file", "pass", "new"]).status.success());
@@ -150,7 +219,15 @@ fn a_run_uses_secrets_and_shows_none() {
     let folder = Folder::new();
     let out = folder.path("out").display().to_string();
     std::fs::create_dir(&out).unwrap();
-    let value = folder.done(&["vault", "encrypt-string", "--vault-id", "prod@prod", "-n", "inline", "inl1ne-s3cret"]);
+    let value = folder.done(&[
+        "vault",
+        "encrypt-string",
+        "--vault-id",
+        "prod@prod",
+        "-n",
+        "inline",
+        "inl1ne-s3cret",
+    ]);
     assert!(value.starts_with("inline: !vault |\n          $ANSIBLE_VAULT;1.2;AES256;prod\n"));
     folder.put("group_vars/all/plain.yml", &format!("{value}who: '{{{{ inline }}}}'\n"));
     folder.put(
@@ -160,7 +237,10 @@ fn a_run_uses_secrets_and_shows_none() {
     folder.put("vars.yml", "more: m0re-s3cret\n");
     folder.put("key.pem", "k3y-s3cret\n");
     folder.put("t.j2", "{{ inline }} {{ filed }} {{ port }}\n");
-    folder.put("more.yml", "- name: Included\n  copy: {content: '{{ more }}', dest: '{{ out }}/more'}\n  when: flag\n");
+    folder.put(
+        "more.yml",
+        "- name: Included\n  copy: {content: '{{ more }}', dest: '{{ out }}/more'}\n  when: flag\n",
+    );
     folder.put("hosts", "localhost ansible_connection=local\n");
     folder.put(
         "site.yml",
@@ -206,7 +286,10 @@ fn a_run_uses_secrets_and_shows_none() {
         assert!(said.contains("(sensitive)"), "{what}: {said}");
     };
     check(&folder.run(&[&["plan"], &common[..], &passwords[..]].concat()), "plan");
-    check(&folder.run(&[&["apply", "-y", "--diff"], &common[..], &passwords[..]].concat()), "apply");
+    check(
+        &folder.run(&[&["apply", "-y", "--diff"], &common[..], &passwords[..]].concat()),
+        "apply",
+    );
     assert_eq!(folder.text("out/t"), "inl1ne-s3cret f1led-s3cret 8443\n");
     assert_eq!(folder.text("out/key"), "k3y-s3cret\n");
     assert_eq!(folder.text("out/content"), "pw=inl1ne-s3cret");
@@ -214,8 +297,20 @@ fn a_run_uses_secrets_and_shows_none() {
     assert_eq!(folder.text("out/echoed"), "inl1ne-s3cret x-f1led-s3cret");
     assert_eq!(folder.text("out/more"), "m0re-s3cret");
     let refused = folder.refused(&[&["plan"], &common[..]].concat());
-    assert!(refused.contains("this is encrypted, and no vault password was given") && refused.contains("vault.yml"), "{refused}");
-    let shown = folder.done(&["inventory", "-i", "hosts", "--host", "localhost", "--vault-password-file", "pass"]);
+    assert!(
+        refused.contains("this is encrypted, and no vault password was given")
+            && refused.contains("vault.yml"),
+        "{refused}"
+    );
+    let shown = folder.done(&[
+        "inventory",
+        "-i",
+        "hosts",
+        "--host",
+        "localhost",
+        "--vault-password-file",
+        "pass",
+    ]);
     assert!(shown.contains("__ansible_vault") && !shown.contains("f1led"), "{shown}");
 }
 
@@ -230,8 +325,19 @@ fn messages_do_not_quote_encrypted_files() {
     folder.put("wrong.yml", "only-s3cret\n");
     folder.put("site.yml", "- hosts: all\n  gather_facts: false\n  tasks: [ping:]\n");
     folder.done(&["vault", "encrypt", "--vault-password-file", "pass", "wrong.yml"]);
-    let mut familiar = folder.command(&["-i", "localhost,", "site.yml", "-e", "@wrong.yml", "--vault-password-file", "pass"]);
+    let mut familiar = folder.command(&[
+        "-i",
+        "localhost,",
+        "site.yml",
+        "-e",
+        "@wrong.yml",
+        "--vault-password-file",
+        "pass",
+    ]);
     let output = familiar.arg0("ansible-playbook").output().unwrap();
     let refused = said(&output);
-    assert!(!output.status.success() && refused.contains("wrong.yml:1:") && !refused.contains("s3cret"), "{refused}");
+    assert!(
+        !output.status.success() && refused.contains("wrong.yml:1:") && !refused.contains("s3cret"),
+        "{refused}"
+    );
 }

@@ -16,10 +16,17 @@ fn soap_response(method: &str, value: &str) -> String {
 
 fn object(kind: &str, id: &str, properties: &[(&str, &str, &str)]) -> String {
     let property = |(name, kind, value): &(&str, &str, &str)| match kind.strip_prefix("ref:") {
-        Some(of) => format!("<propSet><name>{name}</name><val type=\"{of}\" xsi:type=\"ManagedObjectReference\">{value}</val></propSet>"),
-        None => format!("<propSet><name>{name}</name><val xsi:type=\"{kind}\">{value}</val></propSet>"),
+        Some(of) => format!(
+            "<propSet><name>{name}</name><val type=\"{of}\" xsi:type=\"ManagedObjectReference\">{value}</val></propSet>"
+        ),
+        None => {
+            format!("<propSet><name>{name}</name><val xsi:type=\"{kind}\">{value}</val></propSet>")
+        }
     };
-    format!("<objects><obj type=\"{kind}\">{id}</obj>{}</objects>", properties.iter().map(property).collect::<String>())
+    format!(
+        "<objects><obj type=\"{kind}\">{id}</obj>{}</objects>",
+        properties.iter().map(property).collect::<String>()
+    )
 }
 
 /// Builds a virtual machine object located in a datacenter's folder.
@@ -48,7 +55,10 @@ fn machine(id: &str, name: &str, address: &str) -> String {
 }
 
 fn answer(target: &str, body: &str) -> (u16, String, String) {
-    let method = body.split_once("Body><").and_then(|(_, rest)| rest.split([' ', '>']).next()).unwrap_or_default();
+    let method = body
+        .split_once("Body><")
+        .and_then(|(_, rest)| rest.split([' ', '>']).next())
+        .unwrap_or_default();
     let said = |value: &str| (200, String::new(), soap_response(method, value));
     let has = |text: &str| body.contains(text);
     match method {
@@ -109,18 +119,37 @@ fn answer(target: &str, body: &str) -> (u16, String, String) {
 #[test]
 fn machines_come_page_by_page_with_folders_and_tags() {
     let (url, asked) = serve_with_headers(|_, target, body| answer(target, body));
-    let text = format!("plugin: vmware.vmware.vms\nhostname: {url}\nusername: me@vsphere.local\npassword: p<w\n");
+    let text = format!(
+        "plugin: vmware.vmware.vms\nhostname: {url}\nusername: me@vsphere.local\npassword: p<w\n"
+    );
     let more = "gather_tags: true\ngroup_by_paths: true\nproperties: [name, config.hardware.numCPU, guest.net, customValue]\n";
     let (found, words) = inventory("a.vms.yml", &format!("{text}{more}"), &[]);
     let web = host(&found, "web");
-    assert_eq!((&web["ansible_host"], &web["path"]), (&json!("10.0.0.1"), &json!("/DC-1/vm/shop")), "{words}");
-    assert_eq!((&web["config"]["hardware"]["numCPU"], &web["customValue"]), (&json!(2), &json!({"owner": "a & b"})));
-    assert_eq!(web["guest"]["net"][0]["ipAddress"], json!(["10.0.0.1"]), "a list, though it has one item");
+    assert_eq!(
+        (&web["ansible_host"], &web["path"]),
+        (&json!("10.0.0.1"), &json!("/DC-1/vm/shop")),
+        "{words}"
+    );
+    assert_eq!(
+        (&web["config"]["hardware"]["numCPU"], &web["customValue"]),
+        (&json!(2), &json!({"owner": "a & b"}))
+    );
+    assert_eq!(
+        web["guest"]["net"][0]["ipAddress"],
+        json!(["10.0.0.1"]),
+        "a list, though it has one item"
+    );
     assert_eq!(host(&found, "db")["tags_by_category"], json!({"role": [{"t:1": "postgres"}]}));
-    assert_eq!((&found["DC_1"]["children"], &found["DC_1_vm_shop"]["hosts"]), (&json!(["DC_1_vm"]), &json!(["web", "db"])));
+    assert_eq!(
+        (&found["DC_1"]["children"], &found["DC_1_vm_shop"]["hosts"]),
+        (&json!(["DC_1_vm"]), &json!(["web", "db"]))
+    );
     assert_eq!(found["poweredOn"]["hosts"], json!(["web", "db"]));
     assert!(words.contains("several objects of vSphere are called `web`"), "{words}");
-    assert!(asked.lock().unwrap().iter().any(|asked| asked.contains("Logout")), "the session is ended");
+    assert!(
+        asked.lock().unwrap().iter().any(|asked| asked.contains("Logout")),
+        "the session is ended"
+    );
 
     let spelled = "sanitize_property_names: true\nflatten_nested_properties: true\nhostnames: [moid]\nfilter_expressions: [name == 'db']\n";
     let (found, words) = inventory("a.vms.yml", &format!("{text}{spelled}"), &[]);
@@ -137,8 +166,15 @@ fn the_older_plugin_has_its_own_names() {
     );
     let (found, words) = inventory("a.vmware.yml", &text, &[]);
     let known = host(&found, "db.example.org");
-    assert_eq!((&known["tags"], &known["tag_category"]), (&json!(["postgres"]), &json!({"role": ["postgres"]})), "{words}");
-    assert_eq!((&known["owner"], &known["config.guestId"]), (&json!("a & b"), &json!("debian12_64Guest")));
+    assert_eq!(
+        (&known["tags"], &known["tag_category"]),
+        (&json!(["postgres"]), &json!({"role": ["postgres"]})),
+        "{words}"
+    );
+    assert_eq!(
+        (&known["owner"], &known["config.guestId"]),
+        (&json!("a & b"), &json!("debian12_64Guest"))
+    );
     assert!(known.get("ansible_host").is_none());
 }
 
@@ -147,8 +183,13 @@ fn refusals_of_vsphere_are_explained() {
     let (url, _) = serve_with_headers(|_, target, body| answer(target, body));
     let text = format!("plugin: vmware.vmware.vms\nhostname: {url}\nusername: me@vsphere.local\n");
     let (_, words) = inventory("a.vms.yml", &format!("{text}password: x\n"), &[]);
-    assert!(words.contains("vSphere does not let `me@vsphere.local` in") && words.contains("Cannot complete login."), "{words}");
-    let (_, words) = inventory("a.vms.yml", &format!("{text}password: p<w\nsearch_paths: [/DC-2]\n"), &[]);
+    assert!(
+        words.contains("vSphere does not let `me@vsphere.local` in")
+            && words.contains("Cannot complete login."),
+        "{words}"
+    );
+    let (_, words) =
+        inventory("a.vms.yml", &format!("{text}password: p<w\nsearch_paths: [/DC-2]\n"), &[]);
     assert!(words.contains("vSphere has nothing at `/DC-2`"), "{words}");
     let (_, words) = inventory("a.yml", &format!("{text}password: p<w\n"), &[]);
     assert!(words.contains("the name has to end with `vms.yml`"), "{words}");

@@ -81,7 +81,8 @@ fn methods_are_still_there() {
     );
     let _ = (engine::graph::tags::Selection::takes,);
     let _ = (engine::graph::Context::nearest,);
-    let _ = (engine::graph::Step::task, engine::graph::Step::module, engine::graph::Step::is_include);
+    let _ =
+        (engine::graph::Step::task, engine::graph::Step::module, engine::graph::Step::is_include);
     let _ = (engine::inventory::Var::raw,);
     let _ = (
         engine::inventory::Inventory::select,
@@ -100,7 +101,11 @@ fn methods_are_still_there() {
         engine::inventory::Inventory::add_to_group,
     );
     let _ = (engine::inventory::PlaybookVars::read,);
-    let _ = (engine::plan::compare::Guard::new, engine::plan::compare::Guard::watch, engine::plan::compare::Guard::found);
+    let _ = (
+        engine::plan::compare::Guard::new,
+        engine::plan::compare::Guard::watch,
+        engine::plan::compare::Guard::found,
+    );
     let _ = (
         engine::plan::saved::Saved::read,
         engine::plan::saved::Saved::text,
@@ -110,8 +115,17 @@ fn methods_are_still_there() {
     );
     let _ = (engine::plan::seal::Sealer::seals, engine::plan::seal::Sealer::secret);
     let _ = (engine::plan::Recorder::plan,);
-    let _ = (engine::plan::Plan::hosts, engine::plan::Plan::of_host, engine::plan::Plan::plays_of, engine::plan::Plan::totals);
-    let _ = (engine::plan::Row::is_unknown, engine::plan::Row::is_forgiven, engine::plan::Row::says_anything);
+    let _ = (
+        engine::plan::Plan::hosts,
+        engine::plan::Plan::of_host,
+        engine::plan::Plan::plays_of,
+        engine::plan::Plan::totals,
+    );
+    let _ = (
+        engine::plan::Row::is_unknown,
+        engine::plan::Row::is_forgiven,
+        engine::plan::Row::says_anything,
+    );
     let _ = (engine::plan::PlannedChange::telling,);
     let _ = (engine::plan::Totals::any,);
     let _ = (
@@ -131,8 +145,12 @@ fn methods_are_still_there() {
         engine::playbook::Loader::warnings,
         engine::playbook::Loader::files,
     );
-    let _ =
-        (engine::playbook::Role::tasks, engine::playbook::Role::handlers, engine::playbook::Role::variables, engine::playbook::Role::file);
+    let _ = (
+        engine::playbook::Role::tasks,
+        engine::playbook::Role::handlers,
+        engine::playbook::Role::variables,
+        engine::playbook::Role::file,
+    );
     let _ = (engine::playbook::Table::get,);
     let _ = (engine::playbook::Keywords::other,);
     let _ = (engine::plugins::Plugin::call,);
@@ -176,7 +194,11 @@ fn methods_are_still_there() {
     );
     let _ = (engine::report::html::Timeline::starting, engine::report::html::Timeline::timed);
     let _ = (engine::report::html::Page::render,);
-    let _ = (engine::report::live::Live::new, engine::report::live::Live::failures, engine::report::live::Live::finish);
+    let _ = (
+        engine::report::live::Live::new,
+        engine::report::live::Live::failures,
+        engine::report::live::Live::finish,
+    );
     let _ = (engine::report::minimal::Minimal::new,);
     let _ = (
         engine::report::paint::Paint::stdout,
@@ -292,7 +314,11 @@ fn methods_are_still_there() {
     let _ = (modules::bulk::Bulk::part, modules::bulk::Bulk::into_vec);
     let _ = (modules::bulk::Gathering::length, modules::bulk::Gathering::finish);
     let _ = (modules::change::Change::lasts, modules::change::Change::may_be_none);
-    let _ = (modules::change::Named::covers, modules::change::Named::is_called, modules::change::Named::needs);
+    let _ = (
+        modules::change::Named::covers,
+        modules::change::Named::is_called,
+        modules::change::Named::needs,
+    );
     let _ = (modules::docker::compare::Shape::usual,);
     let _ = (modules::docker::Connection::engine,);
     let _ = (
@@ -314,8 +340,16 @@ fn methods_are_still_there() {
     );
     let _ = (modules::host::command::Children::end,);
     let _ = (modules::host::digest::Naming::name,);
-    let _ = (modules::host::docker::Answer::json, modules::host::docker::Answer::message, modules::host::docker::Answer::require);
-    let _ = (modules::host::facts::Subset::chosen, modules::host::facts::Subset::parts, modules::host::facts::Subset::is_part);
+    let _ = (
+        modules::host::docker::Answer::json,
+        modules::host::docker::Answer::message,
+        modules::host::docker::Answer::require,
+    );
+    let _ = (
+        modules::host::facts::Subset::chosen,
+        modules::host::facts::Subset::parts,
+        modules::host::facts::Subset::is_part,
+    );
     let _ = (modules::host::files::Stamp::of, modules::host::files::Stamp::of_path);
     let _ = (
         modules::host::files::Files::look_up_accounts,
@@ -336,7 +370,8 @@ fn methods_are_still_there() {
     );
     let _ = (modules::host::firewall::Backend::name,);
     let _ = (modules::host::firewall::Opening::parse,);
-    let _ = (modules::host::firewall::Firewall::detect, modules::host::firewall::Firewall::converge);
+    let _ =
+        (modules::host::firewall::Firewall::detect, modules::host::firewall::Firewall::converge);
     let _ = (modules::host::init::Init::detect,);
     let _ = (
         modules::host::mounts::Mounts::mounted,
@@ -356,7 +391,8 @@ fn methods_are_still_there() {
         modules::host::names::Names::owner,
         modules::host::names::Names::owning_group,
     );
-    let _ = (modules::host::overlay::Overlay::parse, modules::host::overlay::Overlay::may_have_user);
+    let _ =
+        (modules::host::overlay::Overlay::parse, modules::host::overlay::Overlay::may_have_user);
     let _ = (modules::host::packages::Program::new,);
     let _ = (
         modules::host::packages::Packages::lists_fetched,
@@ -409,7 +445,12 @@ fn methods_are_still_there() {
     let _ = (modules::host::web::Response::header,);
     let _ = (modules::host::zookeeper::Session::read, modules::host::zookeeper::Session::children);
     let _ = (modules::host::Command::line,);
-    let _ = (modules::host::Output::success, modules::host::Output::text, modules::host::Output::errors, modules::host::Output::require);
+    let _ = (
+        modules::host::Output::success,
+        modules::host::Output::text,
+        modules::host::Output::errors,
+        modules::host::Output::require,
+    );
     let _ = (
         modules::host::Files::look_up_accounts,
         modules::host::Files::backup,
@@ -500,8 +541,16 @@ fn methods_are_still_there() {
         modules::host::Host::take_overlay,
         modules::host::Host::put_overlay,
     );
-    let _ = (modules::ledger::Ledger::close, modules::ledger::Ledger::undeclared, modules::ledger::Ledger::forget);
-    let _ = (modules::ledger::Resource::of, modules::ledger::Resource::gets_a_part, modules::ledger::Resource::is);
+    let _ = (
+        modules::ledger::Ledger::close,
+        modules::ledger::Ledger::undeclared,
+        modules::ledger::Ledger::forget,
+    );
+    let _ = (
+        modules::ledger::Resource::of,
+        modules::ledger::Resource::gets_a_part,
+        modules::ledger::Resource::is,
+    );
     let _ = (modules::ledger::Seen::trimmed,);
     let _ = (modules::module::Outcome::new, modules::module::Outcome::with_unknown);
     let _ = (modules::mysql::account::Account::parse,);

@@ -102,10 +102,16 @@ fn a_program_plans_steps_through_the_library() {
     assert_eq!(inventory.select("all").unwrap(), ["web", "db"]);
     let loader = Arc::new(Loader::new(Vec::<PathBuf>::new()));
     let templates = Arc::new(Templates::new());
-    let compiler = Compiler::new(loader.clone(), templates, Selection { only: Vec::new(), skip: Vec::new() });
+    let compiler =
+        Compiler::new(loader.clone(), templates, Selection { only: Vec::new(), skip: Vec::new() });
     let heard = Arc::new(Heard::default());
     let run = Run::new(Setup {
-        fleet: Arc::new(Fleet::new(inventory, modules::fast::IndexMap::default(), options(), loader)),
+        fleet: Arc::new(Fleet::new(
+            inventory,
+            modules::fast::IndexMap::default(),
+            options(),
+            loader,
+        )),
         compiler,
         remotes: Remotes::new(Arc::new(Contents::default())),
         observer: heard,
@@ -134,6 +140,12 @@ fn connections_are_described_as_before() {
     };
     let connection = Connection { host: "web".into(), kind: ConnectionKind::Ssh(ssh) };
     assert_ne!(connection.anew(), connection);
-    let user = Become { method: "sudo".into(), user: "root".into(), exe: None, flags: None, password: None };
+    let user = Become {
+        method: "sudo".into(),
+        user: "root".into(),
+        exe: None,
+        flags: None,
+        password: None,
+    };
     assert_eq!(user.clone(), user);
 }

@@ -40,10 +40,14 @@ const SITE: &str = r#"
 
 #[test]
 fn nothing_runs_behind_a_failure() {
-    let folder = Folder::new("[nodes]\nweb", &[("site.yaml", SITE), ("more.yaml", "- shell: echo never >> log\n")]);
+    let folder = Folder::new(
+        "[nodes]\nweb",
+        &[("site.yaml", SITE), ("more.yaml", "- shell: echo never >> log\n")],
+    );
     let (code, said) = ended(folder.start(&["apply", "--yes"]));
     assert_eq!(code, Some(3), "{said}");
-    let expected = ["first", "second", "rescued", "always", "a", "b", "c", "made", "made", "known", "copied"];
+    let expected =
+        ["first", "second", "rescued", "always", "a", "b", "c", "made", "made", "known", "copied"];
     assert_eq!(folder.read("log").lines().collect::<Vec<_>>(), expected, "{said}");
     assert!(!folder.path("never").exists(), "{said}");
 }

@@ -23,7 +23,11 @@ const SITE: &str = r#"
 
 fn site() -> Folder {
     let folder = Folder::new("web", &[("site.yaml", SITE), ("slow", SLOW)]);
-    std::fs::set_permissions(folder.path("slow"), std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
+    std::fs::set_permissions(
+        folder.path("slow"),
+        std::os::unix::fs::PermissionsExt::from_mode(0o755),
+    )
+    .unwrap();
     folder
 }
 
@@ -44,15 +48,24 @@ fn a_package_manager_comes_to_its_end_whatever_ends_the_run() {
         let (code, said) = ended(run);
         if signal == "-TERM" {
             assert_eq!(code, Some(130), "{said}");
-            let wanted = ["Ended by SIGTERM", "Not done:", "from `Packages` on", "`--resume` goes on"];
+            let wanted =
+                ["Ended by SIGTERM", "Not done:", "from `Packages` on", "`--resume` goes on"];
             assert!(wanted.iter().all(|part| said.contains(part)), "{said}");
         }
         assert_eq!(folder.read("log"), "", "it is at work");
         let said = folder.engine(0, &["apply", "--yes", "--resume"]);
-        assert!(said.contains("waiting for web") && said.contains("comes to its end, though that run is gone"), "{signal}: {said}");
+        assert!(
+            said.contains("waiting for web")
+                && said.contains("comes to its end, though that run is gone"),
+            "{signal}: {said}"
+        );
         // The task is not repeated if the agent was able to record its result.
         let times = if signal == "agent" { 2 } else { 1 };
-        assert_eq!(folder.read("log"), format!("{}after\nreloaded\n", "done\n".repeat(times)), "{signal}: {said}");
+        assert_eq!(
+            folder.read("log"),
+            format!("{}after\nreloaded\n", "done\n".repeat(times)),
+            "{signal}: {said}"
+        );
         assert!(!folder.path("state/engine/lock.json").exists(), "nothing is left behind");
     }
 }
@@ -61,9 +74,17 @@ fn a_package_manager_comes_to_its_end_whatever_ends_the_run() {
 fn a_run_that_is_to_outlive_its_terminal_does() {
     let folder = site();
     let mut run = std::process::Command::new("nohup");
-    run.arg(env!("CARGO_BIN_EXE_engine")).args(["apply", "--yes", "-i", "hosts"]).current_dir(folder.path(""));
-    run.env("HOME", folder.path("")).env("XDG_STATE_HOME", folder.path("state")).stdin(std::process::Stdio::null());
-    let run = run.stdout(std::process::Stdio::piped()).stderr(std::process::Stdio::piped()).spawn().unwrap();
+    run.arg(env!("CARGO_BIN_EXE_engine"))
+        .args(["apply", "--yes", "-i", "hosts"])
+        .current_dir(folder.path(""));
+    run.env("HOME", folder.path(""))
+        .env("XDG_STATE_HOME", folder.path("state"))
+        .stdin(std::process::Stdio::null());
+    let run = run
+        .stdout(std::process::Stdio::piped())
+        .stderr(std::process::Stdio::piped())
+        .spawn()
+        .unwrap();
     folder.wait_for("begun");
     send("-HUP", run.id());
     let (code, said) = ended(run);
@@ -74,7 +95,10 @@ fn a_run_that_is_to_outlive_its_terminal_does() {
 fn handlers_of_a_run_that_still_goes_on_are_its_own() {
     let tasks = "    - copy: {dest: '{{ playbook_dir }}/conf', content: x}\n      notify: Reload\n    - command: sleep 1.5\n      changed_when: \
                  false\n  handlers:\n    - name: Reload\n      shell: echo reloaded >>{{ playbook_dir }}/log\n";
-    let folder = Folder::new("web", &[("site.yaml", &format!("- hosts: all\n  gather_facts: false\n  tasks:\n{tasks}"))]);
+    let folder = Folder::new(
+        "web",
+        &[("site.yaml", &format!("- hosts: all\n  gather_facts: false\n  tasks:\n{tasks}"))],
+    );
     let first = folder.start(&["apply", "--yes"]);
     folder.wait_for("conf");
     let others = [folder.start(&["apply", "--yes"]), folder.start(&["apply", "--yes"])];
@@ -87,13 +111,21 @@ fn handlers_of_a_run_that_still_goes_on_are_its_own() {
 
 #[test]
 fn what_a_killed_run_left_beside_files_goes() {
-    let tasks =
-        "    - lineinfile: {path: '{{ playbook_dir }}/conf.d/long', line: last}\n    - copy: {dest: '{{ playbook_dir }}/x', content: x}\n";
-    let folder = Folder::new("web", &[("site.yaml", &format!("- hosts: all\n  gather_facts: false\n  tasks:\n{tasks}"))]);
+    let tasks = "    - lineinfile: {path: '{{ playbook_dir }}/conf.d/long', line: last}\n    - copy: {dest: '{{ playbook_dir }}/x', content: x}\n";
+    let folder = Folder::new(
+        "web",
+        &[("site.yaml", &format!("- hosts: all\n  gather_facts: false\n  tasks:\n{tasks}"))],
+    );
     std::fs::create_dir(folder.path("conf.d")).unwrap();
     let text = "a line of a long file\n".repeat(3 << 20);
     std::fs::write(folder.path("conf.d/long"), &text).unwrap();
-    let names = || std::fs::read_dir(folder.path("conf.d")).unwrap().flatten().map(|entry| entry.file_name()).collect::<Vec<_>>();
+    let names = || {
+        std::fs::read_dir(folder.path("conf.d"))
+            .unwrap()
+            .flatten()
+            .map(|entry| entry.file_name())
+            .collect::<Vec<_>>()
+    };
     let mut run = folder.start(&["apply", "--yes"]);
     while names().len() < 2 {
         assert!(run.try_wait().unwrap().is_none(), "it is too quick");

@@ -1,16 +1,21 @@
-//! Failures, handlers and batches behave as in ansible-core 2.21, where the expected results were observed.
+//! Failures, handlers and batches behave as in ansible-core 2.21, where the expected results were
+//! observed.
 
 use crate::support::project::Project;
 
 const HOSTS: &str = "a\nb\nc\n[all:vars]\nansible_connection=local\n";
 const APPLY: &str = "apply --yes -i hosts site.yaml";
 
-/// Creates a project in which `MARK(text)` stands for a module call that appends the text to a file named after the host.
+/// Creates a project in which `MARK(text)` stands for a module call that appends the text to a file
+/// named after the host.
 fn project(site: &str, files: &[(&str, &str)]) -> Project {
     let mark = regex::Regex::new(r"MARK\(([^\n]*?)\)([,}\n])").unwrap();
     let project = Project::new(&[("hosts", HOSTS)]);
     for (name, text) in [&[("site.yaml", site)], files].concat() {
-        project.write(name, mark.replace_all(text, "shell: \"echo '$1' >>{{ inventory_hostname }}\"$2").as_ref());
+        project.write(
+            name,
+            mark.replace_all(text, "shell: \"echo '$1' >>{{ inventory_hostname }}\"$2").as_ref(),
+        );
     }
     project
 }
@@ -62,7 +67,10 @@ fn an_outer_rescue_counts_after_an_inner_always() {
 
 #[test]
 fn a_rescue_without_selected_tasks_rescues_nothing() {
-    let project = project(&play("\n  - {block: [{fail: }], rescue: [{debug: , tags: never}]}\n  - MARK(after)"), &[]);
+    let project = project(
+        &play("\n  - {block: [{fail: }], rescue: [{debug: , tags: never}]}\n  - MARK(after)"),
+        &[],
+    );
     project.run(3, APPLY);
     assert_eq!(marks(&project), [""; 3]);
 }
@@ -110,10 +118,17 @@ fn a_handler_with_run_once_runs_on_the_first_host_that_notified_it() {
 #[test]
 fn a_handler_name_may_use_the_variables_of_its_include() {
     let role = [
-        ("roles/service/tasks/main.yaml", "- {debug: , changed_when: true, notify: ['restart {{ item }}', reload]}\n"),
-        ("roles/service/handlers/main.yaml", "- {name: 'restart {{ item }}', MARK({{ item }})}\n- {name: reload, MARK(reload)}\n"),
+        (
+            "roles/service/tasks/main.yaml",
+            "- {debug: , changed_when: true, notify: ['restart {{ item }}', reload]}\n",
+        ),
+        (
+            "roles/service/handlers/main.yaml",
+            "- {name: 'restart {{ item }}', MARK({{ item }})}\n- {name: reload, MARK(reload)}\n",
+        ),
     ];
-    let project = project(&play("\n  - {include_role: {name: service}, loop: [shop, mail]}"), &role);
+    let project =
+        project(&play("\n  - {include_role: {name: service}, loop: [shop, mail]}"), &role);
     project.run(0, APPLY);
     let mut ran = project.lines("a");
     ran.sort();
@@ -147,17 +162,25 @@ fn hosts_that_failed_earlier_keep_their_places_in_batches() {
 #[test]
 fn the_name_of_a_variables_file_may_come_from_an_earlier_one() {
     let site = "- {hosts: a, gather_facts: false, vars_files: ['{{ inventory_hostname }}.yaml', '{{ size }}.yaml'], tasks: [{MARK({{ workers }})}]}\n";
-    let project = project(site, &[("a.yaml", "{size: large, workers: 1}"), ("large.yaml", "workers: 32")]);
+    let project =
+        project(site, &[("a.yaml", "{size: large, workers: 1}"), ("large.yaml", "workers: 32")]);
     project.run(0, APPLY);
     assert_eq!(project.lines("a"), ["32"]);
 }
 
 #[test]
 fn too_many_lines_of_output_fail_only_a_task_that_registers_them() {
-    let task = |more: &str| format!("- {{hosts: a, gather_facts: false, tasks: [{{name: Install, shell: yes | head -2000002{more}}}]}}\n");
+    let task = |more: &str| {
+        format!(
+            "- {{hosts: a, gather_facts: false, tasks: [{{name: Install, shell: yes | head -2000002{more}}}]}}\n"
+        )
+    };
     project(&task(""), &[]).run(0, APPLY);
     let output = project(&task(", register: result"), &[]).run(3, APPLY);
-    assert!(output.contains("Install") && output.contains("at most 2000000 can be registered"), "{output}");
+    assert!(
+        output.contains("Install") && output.contains("at most 2000000 can be registered"),
+        "{output}"
+    );
 }
 
 #[test]
@@ -171,8 +194,12 @@ fn forced_handlers_run_once_at_the_end_of_the_section() {
         (format!("tasks: [{notify}, {flush}, {{MARK(task)}}]"), "first second"),
     ] {
         let handlers = "[{name: first, MARK(first), failed_when: inventory_hostname == 'a'}, {name: second, MARK(second)}]";
-        let project =
-            project(&format!("- {{hosts: all, gather_facts: false, force_handlers: true, {sections}, handlers: {handlers}}}\n"), &[]);
+        let project = project(
+            &format!(
+                "- {{hosts: all, gather_facts: false, force_handlers: true, {sections}, handlers: {handlers}}}\n"
+            ),
+            &[],
+        );
         project.run(3, APPLY);
         assert_eq!(marks(&project)[0], expected, "{sections}");
     }

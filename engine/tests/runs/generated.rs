@@ -5,9 +5,19 @@ use std::process::Command;
 
 fn compare(arguments: &[&str]) {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/projects/compare.py");
-    let output =
-        Command::new("python3").arg("-B").arg(script).args(["--engine", env!("CARGO_BIN_EXE_engine")]).args(arguments).output().unwrap();
-    assert!(output.status.success(), "{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    let output = Command::new("python3")
+        .arg("-B")
+        .arg(script)
+        .args(["--engine", env!("CARGO_BIN_EXE_engine")])
+        .args(arguments)
+        .output()
+        .unwrap();
+    assert!(
+        output.status.success(),
+        "{}{}",
+        String::from_utf8_lossy(&output.stdout),
+        String::from_utf8_lossy(&output.stderr)
+    );
 }
 
 #[test]

@@ -29,7 +29,8 @@ fn site() -> Folder {
 /// Lists the entries of the state directory's subdirectory `below`, which may be empty for the
 /// directory itself.
 fn state_entries(folder: &Folder, below: &str) -> Vec<String> {
-    let all = std::fs::read_dir(folder.path("state/engine").join(below)).into_iter().flatten().flatten();
+    let all =
+        std::fs::read_dir(folder.path("state/engine").join(below)).into_iter().flatten().flatten();
     all.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect()
 }
 
@@ -47,7 +48,13 @@ fn damage(file: &Path) -> Vec<Box<dyn Fn()>> {
         std::fs::remove_file(&folder).unwrap();
         std::fs::create_dir(&folder).unwrap();
     };
-    vec![write(half), write(Vec::new()), write(vec![0; whole.len()]), write(b"{\"version\": \"x\"}".to_vec()), Box::new(no_file)]
+    vec![
+        write(half),
+        write(Vec::new()),
+        write(vec![0; whole.len()]),
+        write(b"{\"version\": \"x\"}".to_vec()),
+        Box::new(no_file),
+    ]
 }
 
 #[test]
@@ -62,12 +69,23 @@ fn a_ledger_that_cannot_be_read_is_not_an_empty_one() {
         damage();
         for command in [&["drift"][..], &["history"], &["plan", "--prune"]] {
             let said = folder.engine(3, command);
-            assert!(said.contains("state/engine/ledger.json cannot be read"), "{command:?}: {said}");
-            assert!(!said.contains("nothing was applied") && !said.contains("Drift: none"), "{command:?}: {said}");
+            assert!(
+                said.contains("state/engine/ledger.json cannot be read"),
+                "{command:?}: {said}"
+            );
+            assert!(
+                !said.contains("nothing was applied") && !said.contains("Drift: none"),
+                "{command:?}: {said}"
+            );
         }
         let said = folder.engine(0, &["apply", "--yes"]);
-        assert!(said.contains("ledger.json cannot be read") && said.contains("it is kept as"), "{said}");
-        assert!(state_entries(&folder, "").iter().any(|name| name.starts_with("ledger.json.damaged-")));
+        assert!(
+            said.contains("ledger.json cannot be read") && said.contains("it is kept as"),
+            "{said}"
+        );
+        assert!(
+            state_entries(&folder, "").iter().any(|name| name.starts_with("ledger.json.damaged-"))
+        );
         folder.engine(0, &["drift"]);
         for name in state_entries(&folder, "").iter().filter(|name| name.contains("damaged")) {
             let path = folder.path("state/engine").join(name);
@@ -84,11 +102,20 @@ fn what_is_owed_and_how_far_a_run_came_is_not_forgotten_silently() {
     let runs = state_entries(&folder, "runs");
     let run = folder.path("state/engine/runs").join(&runs[0]);
     let whole = std::fs::read(&run).unwrap();
-    for (damaged, why) in [(Vec::new(), "does not begin"), (vec![0; whole.len()], "cannot be read")] {
+    for (damaged, why) in [(Vec::new(), "does not begin"), (vec![0; whole.len()], "cannot be read")]
+    {
         std::fs::write(&run, damaged).unwrap();
         let said = folder.engine(3, &["apply", "--yes", "--resume"]);
-        assert!(said.contains(&runs[0]) && said.contains(why) && said.contains("without `--resume` all is done"), "{said}");
-        assert!(folder.read("state/engine/handlers.json").contains("Reload"), "its handler is still to come");
+        assert!(
+            said.contains(&runs[0])
+                && said.contains(why)
+                && said.contains("without `--resume` all is done"),
+            "{said}"
+        );
+        assert!(
+            folder.read("state/engine/handlers.json").contains("Reload"),
+            "its handler is still to come"
+        );
     }
     assert_eq!(folder.read("log"), "once\n", "nothing is done twice");
 
@@ -96,8 +123,14 @@ fn what_is_owed_and_how_far_a_run_came_is_not_forgotten_silently() {
     let said = folder.engine(0, &["plan"]);
     assert!(said.contains("handlers.json cannot be read"), "{said}");
     let said = folder.engine(0, &["apply", "--yes"]);
-    assert!(said.contains("handlers.json cannot be read") && said.contains("how far an earlier run came is not known"), "{said}");
-    assert!(state_entries(&folder, "").iter().any(|name| name.starts_with("handlers.json.damaged-")));
+    assert!(
+        said.contains("handlers.json cannot be read")
+            && said.contains("how far an earlier run came is not known"),
+        "{said}"
+    );
+    assert!(
+        state_entries(&folder, "").iter().any(|name| name.starts_with("handlers.json.damaged-"))
+    );
     assert!(state_entries(&folder, "runs").iter().all(|name| name.contains(".damaged-")));
     let said = folder.engine(1, &["apply", "--yes", "--resume"]);
     assert!(said.contains("broke off on these hosts"), "{said}");
@@ -111,7 +144,8 @@ fn files_of_the_first_release_are_understood() {
     std::fs::create_dir_all(folder.path("state/engine/runs")).unwrap();
     let home = folder.path("").display().to_string();
     for name in ["ledger.json", "handlers.json"] {
-        let text = std::fs::read_to_string(from.join(name)).unwrap().replace("/tmp/runs-fix/home/", &home);
+        let text =
+            std::fs::read_to_string(from.join(name)).unwrap().replace("/tmp/runs-fix/home/", &home);
         folder.write(&format!("state/engine/{name}"), &text);
     }
     for run in std::fs::read_dir(from.join("runs")).unwrap().flatten() {

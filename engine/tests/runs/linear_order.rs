@@ -1,4 +1,5 @@
-//! Hosts prepare steps ahead of each other, but no playbook can observe that. `a` is always the slow host.
+//! Hosts prepare steps ahead of each other, but no playbook can observe that. `a` is always the
+//! slow host.
 
 use crate::support::project::Project;
 
@@ -34,7 +35,8 @@ fn a_read_sees_an_earlier_write_of_another_host() {
 #[test]
 fn a_write_does_not_overtake_an_earlier_read_of_another_host() {
     let delay = on("a", &format!("lineinfile: {{path: own, line: x, create: true, {SLOWLY}}}"));
-    let (read, remove) = (on("a", "slurp: {src: shared}"), on("b", "file: {path: shared, state: absent}"));
+    let (read, remove) =
+        (on("a", "slurp: {src: shared}"), on("b", "file: {path: shared, state: absent}"));
     let project = project(&[UNCHANGED, &delay, &read, &remove], &[("shared", "old\n")]);
     project.run(0, APPLY);
     assert!(!project.path("shared").exists());
@@ -42,7 +44,8 @@ fn a_write_does_not_overtake_an_earlier_read_of_another_host() {
 
 #[test]
 fn a_task_that_found_nothing_to_change_is_repeated_after_an_earlier_change() {
-    let replace = on("a", &format!("lineinfile: {{path: shared, line: other, regexp: wanted, {SLOWLY}}}"));
+    let replace =
+        on("a", &format!("lineinfile: {{path: shared, line: other, regexp: wanted, {SLOWLY}}}"));
     let restore = on("b", "lineinfile: {path: shared, line: '{{ item }}'}, loop: [first, wanted]");
     let project = project(&[UNCHANGED, &replace, &restore], &[("shared", "first\nwanted\n")]);
     project.run(0, APPLY);
@@ -54,7 +57,10 @@ fn a_loop_whose_last_item_changes_something_runs_each_item_once() {
     let delay = on("a", &format!("lineinfile: {{path: own, line: x, create: true, {SLOWLY}}}"));
     let add = on("b", "lineinfile: {path: shared, line: '{{ item }}'}, loop: [skipped, old, new], register: added")
         .replace("when: ", "when: item != 'skipped' and ");
-    let report = on("b", "copy: {dest: b, content: \"{{ added.results | map(attribute='changed') | join(' ') }}\"}");
+    let report = on(
+        "b",
+        "copy: {dest: b, content: \"{{ added.results | map(attribute='changed') | join(' ') }}\"}",
+    );
     let project = project(&[UNCHANGED, &delay, &add, &report], &[("shared", "old\n")]);
     project.run(0, APPLY);
     assert_eq!(project.lines("b"), ["False False True"]);
@@ -64,7 +70,13 @@ fn a_loop_whose_last_item_changes_something_runs_each_item_once() {
 fn hostvars_in_an_included_file_shows_no_later_values() {
     let delay = on("a", &format!("lineinfile: {{path: own, line: x, create: true, {SLOWLY}}}"));
     let write = on("a", "copy: {dest: seen, content: '{{ other }}'}");
-    let tasks = ["- include_vars: more.yaml", "- set_fact: {state: drained}", &delay, &write, "- set_fact: {state: serving}"];
+    let tasks = [
+        "- include_vars: more.yaml",
+        "- set_fact: {state: drained}",
+        &delay,
+        &write,
+        "- set_fact: {state: serving}",
+    ];
     let project = project(&tasks, &[("more.yaml", "other: '{{ hostvars.b.state }}'\n")]);
     let plan = project.run(0, "plan --diff -i hosts site.yaml");
     assert!(plan.contains("+drained"), "{plan}");
@@ -74,7 +86,8 @@ fn hostvars_in_an_included_file_shows_no_later_values() {
 
 #[test]
 fn hosts_that_wait_for_their_turn_do_not_hold_forks() {
-    let mark = "- {lineinfile: {path: '{{ inventory_hostname }}', line: x, create: true}, register: mark}";
+    let mark =
+        "- {lineinfile: {path: '{{ inventory_hostname }}', line: x, create: true}, register: mark}";
     let project = project(&[UNCHANGED, UNCHANGED, mark, UNCHANGED, mark, UNCHANGED], &[]);
     project.run(0, "plan -i hosts site.yaml --forks 1");
     project.run(0, &format!("{APPLY} --forks 1"));
@@ -84,9 +97,14 @@ fn hosts_that_wait_for_their_turn_do_not_hold_forks() {
 #[test]
 fn lockstep_puts_a_barrier_before_every_task() {
     let project = project(&[UNCHANGED; 4], &[]);
-    let graph = |environment: &[(&str, &str)]| project.run_with(0, "graph -i hosts site.yaml", environment);
+    let graph =
+        |environment: &[(&str, &str)]| project.run_with(0, "graph -i hosts site.yaml", environment);
     let (usual, in_lockstep) = (graph(&[]), graph(&[("ENGINE_LOCKSTEP", "true")]));
-    assert_eq!([&usual, &in_lockstep].map(|graph| graph.matches("shape=point").count() >= 3), [false, true], "{usual}\n{in_lockstep}");
+    assert_eq!(
+        [&usual, &in_lockstep].map(|graph| graph.matches("shape=point").count() >= 3),
+        [false, true],
+        "{usual}\n{in_lockstep}"
+    );
     project.write("ansible.cfg", "[engine]\nlockstep = true\n");
     assert_eq!(graph(&[]), in_lockstep);
 }

@@ -43,8 +43,15 @@ impl Folder {
     pub(crate) fn start(&self, args: &[&str]) -> Child {
         let home = self.0.path();
         let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-        command.args(args).current_dir(home).env_clear().env("USER", "me").env("PATH", std::env::var_os("PATH").unwrap());
-        if args[0] != "serve" && !args.iter().any(|arg| arg.ends_with(".json") && args.contains(&"apply")) {
+        command
+            .args(args)
+            .current_dir(home)
+            .env_clear()
+            .env("USER", "me")
+            .env("PATH", std::env::var_os("PATH").unwrap());
+        if args[0] != "serve"
+            && !args.iter().any(|arg| arg.ends_with(".json") && args.contains(&"apply"))
+        {
             command.args(["-i", "hosts"]);
         }
         command.env("HOME", home).env("XDG_STATE_HOME", self.path("state"));
@@ -62,15 +69,24 @@ impl Folder {
 /// Waits for a process and returns its exit code and output.
 pub(crate) fn ended(child: Child) -> (Option<i32>, String) {
     let Output { status, stdout, stderr } = child.wait_with_output().unwrap();
-    (status.code(), String::from_utf8_lossy(&stdout).into_owned() + &String::from_utf8_lossy(&stderr))
+    (
+        status.code(),
+        String::from_utf8_lossy(&stdout).into_owned() + &String::from_utf8_lossy(&stderr),
+    )
 }
 
 /// Returns the child processes of `process`, which are its agents.
 pub(crate) fn children_of(process: u32) -> Vec<u32> {
     let threads = std::fs::read_dir(format!("/proc/{process}/task")).unwrap();
-    let children = |thread: std::fs::DirEntry| std::fs::read_to_string(thread.path().join("children")).unwrap_or_default();
+    let children = |thread: std::fs::DirEntry| {
+        std::fs::read_to_string(thread.path().join("children")).unwrap_or_default()
+    };
     let children: Vec<String> = threads.flatten().map(children).collect();
-    children.iter().flat_map(|list| list.split_whitespace()).filter_map(|child| child.parse().ok()).collect()
+    children
+        .iter()
+        .flat_map(|list| list.split_whitespace())
+        .filter_map(|child| child.parse().ok())
+        .collect()
 }
 
 /// Sends a signal.
@@ -85,9 +101,18 @@ fn large_files_are_fetched_in_pieces() {
     let much: Vec<u8> = (0..20 << 20).map(|at: u32| (at >> 6) as u8).collect();
     std::fs::write(at("much"), &much).unwrap();
     std::fs::write(at("little"), "x").unwrap();
-    let task = |name: &str| format!("    - fetch: {{src: {0}/{name}, dest: {0}/got/, flat: true}}\n", dir.path().display());
+    let task = |name: &str| {
+        format!(
+            "    - fetch: {{src: {0}/{name}, dest: {0}/got/, flat: true}}\n",
+            dir.path().display()
+        )
+    };
     let tasks = task("much") + &task("little");
-    std::fs::write(at("site.yaml"), format!("- hosts: localhost\n  gather_facts: false\n  tasks:\n{tasks}")).unwrap();
+    std::fs::write(
+        at("site.yaml"),
+        format!("- hosts: localhost\n  gather_facts: false\n  tasks:\n{tasks}"),
+    )
+    .unwrap();
     let run = |command: &[&str]| {
         let mut program = std::process::Command::new(env!("CARGO_BIN_EXE_engine"));
         program
@@ -97,16 +122,21 @@ fn large_files_are_fetched_in_pieces() {
             .env("HOME", dir.path())
             .env("XDG_STATE_HOME", dir.path().join("state"));
         let output = program.stdin(std::process::Stdio::null()).output().unwrap();
-        let said = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
+        let said = String::from_utf8_lossy(&output.stdout).into_owned()
+            + &String::from_utf8_lossy(&output.stderr);
         assert!(output.status.success(), "{said}");
         said
     };
     assert!(run(&["plan"]).contains("2 to create") && !at("got").exists());
     run(&["apply", "--yes"]);
-    assert!(std::fs::read(at("got/much")).unwrap() == much && std::fs::read_to_string(at("got/little")).unwrap() == "x");
+    assert!(
+        std::fs::read(at("got/much")).unwrap() == much
+            && std::fs::read_to_string(at("got/little")).unwrap() == "x"
+    );
     assert!(run(&["apply", "--yes"]).contains("no changes"));
     std::fs::write(at("got/much"), "else").unwrap();
-    std::fs::set_permissions(at("got/much"), std::os::unix::fs::PermissionsExt::from_mode(0o600)).unwrap();
+    std::fs::set_permissions(at("got/much"), std::os::unix::fs::PermissionsExt::from_mode(0o600))
+        .unwrap();
     run(&["apply", "--yes"]);
     assert!(std::fs::read(at("got/much")).unwrap() == much);
     let mode = std::os::unix::fs::MetadataExt::mode(&std::fs::metadata(at("got/much")).unwrap());
@@ -120,15 +150,17 @@ fn a_plan_waits_a_little_where_an_apply_would_wait() {
                  delay: 1\n      failed_when: not seen.stat.exists\n";
     let change = "    - copy: {content: x, dest: '{{ playbook_dir }}/new'}\n";
     let site = |tasks: &str| format!("- hosts: all\n  gather_facts: false\n  tasks:\n{tasks}");
-    let folder = Folder::new("here", &[("site.yaml", &site(until)), ("later.yaml", &site(&format!("{change}{until}")))]);
+    let folder = Folder::new(
+        "here",
+        &[("site.yaml", &site(until)), ("later.yaml", &site(&format!("{change}{until}")))],
+    );
     // Waiting cannot produce the effects of a change that is only planned.
     let began = Instant::now();
     folder.engine(3, &["plan", "later.yaml"]);
     assert!(began.elapsed() < Duration::from_secs(8), "it waits");
 
     // The change is shown, even though a retry would see it as already made.
-    let never =
-        "    - copy: {content: x, dest: '{{ playbook_dir }}/new'}\n      register: made\n      until: made.size == 0\n      delay: 0\n";
+    let never = "    - copy: {content: x, dest: '{{ playbook_dir }}/new'}\n      register: made\n      until: made.size == 0\n      delay: 0\n";
     folder.write("never.yaml", &site(never));
     let said = folder.engine(0, &["plan", "never.yaml"]);
     assert!(said.contains("1 to create"), "{said}");

@@ -33,7 +33,8 @@ fn a_second_run_waits_for_the_first() {
     let folder = &site();
     let first = start_blocked_run(folder);
     let second = ["-e", "who=second gate=."];
-    let (code, said) = ended(folder.start(&[&["apply", "--yes", "--lock-timeout", "0"], &second[..]].concat()));
+    let (code, said) =
+        ended(folder.start(&[&["apply", "--yes", "--lock-timeout", "0"], &second[..]].concat()));
     assert_eq!(code, Some(4), "{said}");
     assert!(said.contains("still being changed by me@") && said.contains("project shop"), "{said}");
     assert_ne!(folder.read("db"), "second");
@@ -63,6 +64,7 @@ fn what_a_killed_run_held_is_free() {
     first.kill().unwrap();
     first.wait().unwrap();
     assert!(folder.read("state/engine/lock.json").contains("shop"), "it could not tidy up");
-    let (code, said) = ended(folder.start(&["apply", "--yes", "--lock-timeout", "0", "-e", "who=second gate=."]));
+    let (code, said) =
+        ended(folder.start(&["apply", "--yes", "--lock-timeout", "0", "-e", "who=second gate=."]));
     assert_eq!(code, Some(0), "{said}");
 }

@@ -10,8 +10,14 @@ fn start_web_server() -> u16 {
     let port = listener.local_addr().unwrap().port();
     std::thread::spawn(move || {
         for mut stream in listener.incoming().flatten() {
-            BufReader::new(&stream).lines().map_while(Result::ok).take_while(|line| !line.is_empty()).for_each(drop);
-            stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close\r\n\r\n").unwrap();
+            BufReader::new(&stream)
+                .lines()
+                .map_while(Result::ok)
+                .take_while(|line| !line.is_empty())
+                .for_each(drop);
+            stream
+                .write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close\r\n\r\n")
+                .unwrap();
         }
     });
     port
@@ -19,7 +25,11 @@ fn start_web_server() -> u16 {
 
 fn log_of(project: &Project, filter: &str) -> String {
     let output = project.run_with(0, "apply --yes site.yaml", &[("ENGINE_LOG", filter)]);
-    output.lines().filter(|line| line.contains(" DEBUG ") || line.contains(" TRACE ")).map(|line| format!("{line}\n")).collect()
+    output
+        .lines()
+        .filter(|line| line.contains(" DEBUG ") || line.contains(" TRACE "))
+        .map(|line| format!("{line}\n"))
+        .collect()
 }
 
 #[test]
@@ -39,12 +49,16 @@ fn the_log_explains_a_run_without_its_data() {
 "#
     ));
     let log = log_of(&project, "trace");
-    let has_line = |parts: &[&str]| log.lines().any(|line| parts.iter().all(|part| line.contains(part)));
+    let has_line =
+        |parts: &[&str]| log.lines().any(|line| parts.iter().all(|part| line.contains(part)));
     let server = format!("server=\"http://127.0.0.1:{port}\"");
     assert!(has_line(&["the agent is ready", "host=\"localhost\""]), "{log}");
     assert!(has_line(&["sending a request", "module=\"copy\""]), "{log}");
     assert!(has_line(&["rolling back later speculative tasks", "site.yaml:4"]), "{log}");
-    assert!(has_line(&[" agent: ", "running a module", "module=\"shell\"", "host=\"localhost\""]), "{log}");
+    assert!(
+        has_line(&[" agent: ", "running a module", "module=\"shell\"", "host=\"localhost\""]),
+        "{log}"
+    );
     assert!(has_line(&[" agent: ", "HTTP request", &server, "status=Some(200)"]), "{log}");
     assert!(has_line(&["DEBUG host::clients::http: HTTP request", &server]), "{log}");
     assert!(!log.contains("tulip") && !log.contains(&format!(":{hidden_port}")), "{log}");

@@ -1,4 +1,5 @@
-//! `--prune` removes exactly what the project created, no longer declares and finds unchanged, and names the rest.
+//! `--prune` removes exactly what the project created, no longer declares and finds unchanged, and
+//! names the rest.
 
 use crate::support::project::Project;
 
@@ -6,25 +7,38 @@ const APPLY: &str = "apply --yes -i hosts site.yaml --project shop";
 const PRUNE: &str = "apply --yes -i hosts site.yaml --project shop --prune --prune-max 99";
 
 pub(super) fn site(tasks: &str) -> Project {
-    let project = Project::new(&[("hosts", "web ansible_connection=local\n"), ("out/theirs", "old\n")]);
+    let project =
+        Project::new(&[("hosts", "web ansible_connection=local\n"), ("out/theirs", "old\n")]);
     declare(&project, tasks);
     project
 }
 
-/// Writes the playbook. `@` is the output directory, and `tasks` may continue with other keys of the play.
+/// Writes the playbook. `@` is the output directory, and `tasks` may continue with other keys of
+/// the play.
 pub(super) fn declare(project: &Project, tasks: &str) {
     let tasks = tasks.replace('@', &project.path("out").display().to_string());
     project.write(
         "site.yaml",
-        format!("- name: Web\n  hosts: all\n  gather_facts: false\n  tasks:{}\n", if tasks.is_empty() { " []" } else { &tasks }),
+        format!(
+            "- name: Web\n  hosts: all\n  gather_facts: false\n  tasks:{}\n",
+            if tasks.is_empty() { " []" } else { &tasks }
+        ),
     );
 }
 
-/// Applies `before`, runs a shell command in the output directory, and prunes with `after`. Returns the output of the last step.
+/// Applies `before`, runs a shell command in the output directory, and prunes with `after`. Returns
+/// the output of the last step.
 fn prune(before: &str, by_hand: &str, after: &str) -> (Project, String) {
     let project = site(before);
     project.run(0, APPLY);
-    assert!(std::process::Command::new("sh").args(["-ec", by_hand]).current_dir(project.path("out")).status().unwrap().success());
+    assert!(
+        std::process::Command::new("sh")
+            .args(["-ec", by_hand])
+            .current_dir(project.path("out"))
+            .status()
+            .unwrap()
+            .success()
+    );
     // A second apply must not adopt what was done by hand, if the tasks leave it alone.
     if before.contains("force: false") || before.contains("touch") {
         project.run(0, APPLY);
@@ -42,16 +56,37 @@ fn exists(project: &Project, name: &str) -> bool {
 fn a_changed_resource_stays_and_is_named() {
     for (task, by_hand, name) in [
         ("file: {path: @/own, src: theirs, state: link}", "ln -sfn elsewhere own", "link "),
-        ("copy: {dest: @/own, content: abc}", "touch -r own time; printf xyz >own; touch -r time own", "file "),
+        (
+            "copy: {dest: @/own, content: abc}",
+            "touch -r own time; printf xyz >own; touch -r time own",
+            "file ",
+        ),
         ("copy: {dest: @/own, content: default, force: false}", "echo data >>own", "file "),
         ("file: {path: @/own, state: touch}", "echo data >>own", "file "),
-        ("blockinfile: {path: @/own, block: ours, create: true}", "sed -i 's/ours/&\\nmore/' own", "block \"# BEGIN"),
-        ("cron: {name: backup, job: run, user: root, cron_file: @/own}", "sed -i 's/run/run -v/' own", "cron job \"backup\""),
-        ("ini_file: {path: @/own, section: main, option: port, value: 1}", "sed -i s/1/2/ own", "setting \"[main]port\""),
+        (
+            "blockinfile: {path: @/own, block: ours, create: true}",
+            "sed -i 's/ours/&\\nmore/' own",
+            "block \"# BEGIN",
+        ),
+        (
+            "cron: {name: backup, job: run, user: root, cron_file: @/own}",
+            "sed -i 's/run/run -v/' own",
+            "cron job \"backup\"",
+        ),
+        (
+            "ini_file: {path: @/own, section: main, option: port, value: 1}",
+            "sed -i s/1/2/ own",
+            "setting \"[main]port\"",
+        ),
     ] {
         let (project, output) = prune(&format!("\n  - {task}"), by_hand, "");
         assert!(exists(&project, "own"), "{task}\n{output}");
-        assert!(output.lines().any(|line| line.contains(name) && line.ends_with("it was changed since")), "{task}\n{output}");
+        assert!(
+            output
+                .lines()
+                .any(|line| line.contains(name) && line.ends_with("it was changed since")),
+            "{task}\n{output}"
+        );
     }
 }
 
@@ -60,12 +95,21 @@ fn a_resource_that_is_declared_in_another_way_stays() {
     let line = "lineinfile: {path: @/theirs, line: vm.swappiness=1}";
     for (before, by_hand, after) in [
         (line, "true", "copy: {dest: @/theirs, content: \"old\\nvm.swappiness=1\\n\"}"),
-        (line, "true", "sysctl: {name: vm.swappiness, value: 1, sysctl_file: @/theirs, reload: false}"),
-        (line, "true", "replace: {path: @/theirs, regexp: '^old\\n(?!vm)', replace: \"old\\nvm.swappiness=1\\n\"}"),
+        (
+            line,
+            "true",
+            "sysctl: {name: vm.swappiness, value: 1, sysctl_file: @/theirs, reload: false}",
+        ),
+        (
+            line,
+            "true",
+            "replace: {path: @/theirs, regexp: '^old\\n(?!vm)', replace: \"old\\nvm.swappiness=1\\n\"}",
+        ),
         (line, "ln -s theirs alias", "lineinfile: {path: @/alias, line: vm.swappiness=1}"),
         (line, "true", "lineinfile: {path: @/../out//theirs, line: vm.swappiness=1}"),
     ] {
-        let (project, output) = prune(&format!("\n  - {before}"), by_hand, &format!("\n  - {after}"));
+        let (project, output) =
+            prune(&format!("\n  - {before}"), by_hand, &format!("\n  - {after}"));
         assert_eq!(project.lines("out/theirs"), ["old", "vm.swappiness=1"], "{after}\n{output}");
     }
     let file = "\n  - file: {path: @/a, state: directory}\n  - copy: {dest: @/a/own, content: x}";
@@ -74,7 +118,11 @@ fn a_resource_that_is_declared_in_another_way_stays() {
         ("true", "copy: {dest: @/a/own, content: other, force: false}", "a/own"),
         ("true", "file: {path: @/a/own, mode: '0600'}", "a/own"),
         ("true", "file: {path: @/link, src: a/own, state: link}", "a/own"),
-        ("true", "get_url: {url: 'file://@/a/own', dest: @/a/own}\n    async: 30\n    poll: 1", "a/own"),
+        (
+            "true",
+            "get_url: {url: 'file://@/a/own', dest: @/a/own}\n    async: 30\n    poll: 1",
+            "a/own",
+        ),
     ] {
         let (project, output) = prune(file, by_hand, &format!("\n  - {after}"));
         assert!(exists(&project, path), "{after}\n{output}");
@@ -107,7 +155,9 @@ fn a_task_that_is_delegated_to_the_same_machine_keeps_its_resources() {
 #[test]
 fn an_item_is_removed_only_if_it_has_left_its_loop() {
     let task = |items: &str| {
-        format!("\n  - name: Write\n    copy: {{dest: '@/{{{{ item.0 }}}}', content: x}}\n    when: item.1\n    loop: {items}")
+        format!(
+            "\n  - name: Write\n    copy: {{dest: '@/{{{{ item.0 }}}}', content: x}}\n    when: item.1\n    loop: {items}"
+        )
     };
     let before = task("[[a, true], [b, true], [c, false]]");
     let (project, output) = prune(&before, "true", &task("[[a, true], [c, false]]"));
@@ -124,7 +174,11 @@ fn a_secret_key_is_removed_beside_another() {
     };
     let (project, output) = prune(&task("[AAAAann, AAAAbob]"), "true", &task("[AAAAbob]"));
     assert_eq!(project.lines("out/keys"), ["ssh-ed25519 AAAAbob"], "{output}");
-    assert!(!output.contains("AAAA") && !project.lines(".state/engine/ledger.json").concat().contains("AAAA"), "{output}");
+    assert!(
+        !output.contains("AAAA")
+            && !project.lines(".state/engine/ledger.json").concat().contains("AAAA"),
+        "{output}"
+    );
 }
 
 #[test]
@@ -132,7 +186,8 @@ fn what_cannot_be_removed_is_named_once() {
     let tasks = "\n  - lineinfile: {path: @/theirs, regexp: ^old, line: new}\n  - replace: {path: @/theirs, regexp: ^new$, replace: \"new\\nmore\"}";
     let (project, output) = prune(tasks, "true", "\n  - lineinfile: {path: @/theirs, line: other}");
     assert!(
-        output.contains("it replaced a line that was there before") && output.contains("prune cannot undo the module `replace`"),
+        output.contains("it replaced a line that was there before")
+            && output.contains("prune cannot undo the module `replace`"),
         "{output}"
     );
     assert_eq!(project.lines("out/theirs"), ["new", "more", "other"]);
@@ -142,7 +197,9 @@ fn what_cannot_be_removed_is_named_once() {
 #[test]
 fn handlers_run_for_what_is_removed() {
     let handlers = "\n  handlers:\n  - name: Reload\n    shell: ls @ >@/../seen";
-    let before = format!("\n  - copy: {{dest: @/own, content: x}}\n    notify: [Reload, Old]{handlers}\n  - {{name: Old, ping: }}");
+    let before = format!(
+        "\n  - copy: {{dest: @/own, content: x}}\n    notify: [Reload, Old]{handlers}\n  - {{name: Old, ping: }}"
+    );
     let (project, output) = prune(&before, "rm ../seen", &format!(" []{handlers}"));
     assert_eq!(project.lines("seen"), ["theirs"], "{output}");
     assert!(output.contains("the handler `Old` does not run"), "{output}");
@@ -160,7 +217,11 @@ fn handlers_run_for_what_is_removed() {
 #[test]
 fn a_ledger_of_c0b52f9c_prunes_only_what_it_proves() {
     let project = site("");
-    let fixture = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/c0b52f9c/ledger/ledger.json")).unwrap();
+    let fixture = std::fs::read_to_string(concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests/released/c0b52f9c/ledger/ledger.json"
+    ))
+    .unwrap();
     let ledger = fixture.replace("[site]/out", &project.path("out").display().to_string());
     project.write(".state/engine/ledger.json", &ledger);
     project.write("out/hosts", "old\nnew\n");
@@ -170,14 +231,28 @@ fn a_ledger_of_c0b52f9c_prunes_only_what_it_proves() {
     let recorded: serde_json::Value = serde_json::from_str(&ledger).unwrap();
     let mark = recorded["tasks"][1]["resources"][0]["mark"].as_str().unwrap();
     let (seconds, nanoseconds) = mark.split_once(' ').unwrap().1.split_once('.').unwrap();
-    let modified = std::time::UNIX_EPOCH + std::time::Duration::new(seconds.parse().unwrap(), nanoseconds.parse().unwrap());
-    std::fs::File::options().append(true).open(project.path("out/conf/settings")).unwrap().set_modified(modified).unwrap();
+    let modified = std::time::UNIX_EPOCH
+        + std::time::Duration::new(seconds.parse().unwrap(), nanoseconds.parse().unwrap());
+    std::fs::File::options()
+        .append(true)
+        .open(project.path("out/conf/settings"))
+        .unwrap()
+        .set_modified(modified)
+        .unwrap();
 
     assert!(project.run(0, "drift -i hosts").contains("Not checked: 1 task"));
     let output = project.run(0, PRUNE);
-    assert_eq!(["conf", "link", "secret"].map(|name| exists(&project, name)), [false, false, true], "{output}");
+    assert_eq!(
+        ["conf", "link", "secret"].map(|name| exists(&project, name)),
+        [false, false, true],
+        "{output}"
+    );
     assert_eq!(project.lines("out/hosts"), ["old", "new"]);
-    assert!(output.contains("Declare an old and a new line") && output.contains("does not prove that this project created it"), "{output}");
+    assert!(
+        output.contains("Declare an old and a new line")
+            && output.contains("does not prove that this project created it"),
+        "{output}"
+    );
     assert_eq!(project.run(0, "history -i hosts").matches(" shop ").count(), 3);
 }
 
@@ -187,5 +262,8 @@ fn a_ledger_of_a_later_release_is_left_alone() {
     project.write(".state/engine/ledger.json", r#"{"version": 3, "runs": "of another shape"}"#);
     assert!(project.run(0, APPLY).contains("written by a newer version"));
     assert!(project.run(3, "drift -i hosts").contains("written by a newer version"));
-    assert_eq!(project.lines(".state/engine/ledger.json"), [r#"{"version": 3, "runs": "of another shape"}"#]);
+    assert_eq!(
+        project.lines(".state/engine/ledger.json"),
+        [r#"{"version": 3, "runs": "of another shape"}"#]
+    );
 }

@@ -44,13 +44,23 @@ fn what_is_no_longer_declared_goes_and_what_was_touched_stays() {
     site.engine(0, &["apply", "--yes", "--project", "other", "other.yaml"]);
     site.write("root/conf/touched", "by somebody");
 
-    assert!(site.engine(0, &args(&["plan", "--detailed-exitcode"], "less.yaml")).contains("no changes"), "only if asked");
-    for limited in [&["--limit", "web"][..], &["--tags", "all"], &["--skip-tags", "x"], &["--start-at-task", "x"]] {
-        let said = site.engine(1, &args(&[&["apply", "--yes", "--prune"], limited].concat(), "less.yaml"));
+    assert!(
+        site.engine(0, &args(&["plan", "--detailed-exitcode"], "less.yaml")).contains("no changes"),
+        "only if asked"
+    );
+    for limited in [
+        &["--limit", "web"][..],
+        &["--tags", "all"],
+        &["--skip-tags", "x"],
+        &["--start-at-task", "x"],
+    ] {
+        let said =
+            site.engine(1, &args(&[&["apply", "--yes", "--prune"], limited].concat(), "less.yaml"));
         assert!(said.contains("`--prune` needs the whole of a project"), "{said}");
     }
     let before = site.read("state/engine/ledger.json");
-    let plan = site.engine(2, &args(&[&["plan", "--detailed-exitcode"], &PRUNE[..]].concat(), "less.yaml"));
+    let plan = site
+        .engine(2, &args(&[&["plan", "--detailed-exitcode"], &PRUNE[..]].concat(), "less.yaml"));
     for part in [
         "no longer declared:",
         "- file ",
@@ -67,20 +77,36 @@ fn what_is_no_longer_declared_goes_and_what_was_touched_stays() {
         assert!(plan.contains(part), "no {part} in\n{plan}");
     }
     assert!(!plan.contains("c4nary"), "{plan}");
-    assert_eq!((site.read("root/conf/a"), site.read("state/engine/ledger.json")), ("a".into(), before), "a plan changes nothing");
-    let format = |format: &str| site.engine(0, &args(&[&["plan", "--format", format], &PRUNE[..]].concat(), "less.yaml"));
+    assert_eq!(
+        (site.read("root/conf/a"), site.read("state/engine/ledger.json")),
+        ("a".into(), before),
+        "a plan changes nothing"
+    );
+    let format = |format: &str| {
+        site.engine(0, &args(&[&["plan", "--format", format], &PRUNE[..]].concat(), "less.yaml"))
+    };
     let markdown = format("markdown");
-    assert!(markdown.contains("**No longer declared:**") && markdown.contains("- **remove** file"), "{markdown}");
+    assert!(
+        markdown.contains("**No longer declared:**") && markdown.contains("- **remove** file"),
+        "{markdown}"
+    );
     assert!(format("html").contains("\"u\":true"));
     assert!(format("junit").contains("<testsuite name=\"no longer declared\""));
 
     let said = site.engine(0, &args(&[&["apply", "--yes"], &PRUNE[..]].concat(), "less.yaml"));
     assert!(said.contains("no longer declared") && said.contains("was changed since"), "{said}");
     let there = |name: &str| site.path("root").join(name).exists();
-    assert_eq!(["conf/a", "key", "conf/touched", "there", "shared", "kept"].map(there), [false, false, true, true, true, true]);
+    assert_eq!(
+        ["conf/a", "key", "conf/touched", "there", "shared", "kept"].map(there),
+        [false, false, true, true, true, true]
+    );
     assert_eq!(site.read("root/hosts"), "theirs\n");
-    let plan = site.engine(0, &args(&[&["plan", "--detailed-exitcode"], &PRUNE[..]].concat(), "less.yaml"));
-    assert!(plan.contains("no changes") && plan.contains("conf/touched"), "what may still go is named again:\n{plan}");
+    let plan = site
+        .engine(0, &args(&[&["plan", "--detailed-exitcode"], &PRUNE[..]].concat(), "less.yaml"));
+    assert!(
+        plan.contains("no changes") && plan.contains("conf/touched"),
+        "what may still go is named again:\n{plan}"
+    );
     assert!(!plan.contains("there before"), "what never will is not:\n{plan}");
     std::fs::remove_file(site.path("root/conf/touched")).unwrap();
     site.engine(0, &args(&[&["apply", "--yes"], &PRUNE[..]].concat(), "less.yaml"));
@@ -95,7 +121,11 @@ fn a_saved_plan_removes_what_was_reviewed() {
     for (touched, code) in [(true, 5), (false, 0)] {
         site.engine(0, &args(&[&["plan", "--out", "plan.json"], &PRUNE[..]].concat(), "less.yaml"));
         let json: serde_json::Value = serde_json::from_str(&site.read("plan.json")).unwrap();
-        assert_eq!((&json["plays"][1]["undeclared"], &json["command"]["prune"]), (&true.into(), &true.into()), "{json}");
+        assert_eq!(
+            (&json["plays"][1]["undeclared"], &json["command"]["prune"]),
+            (&true.into(), &true.into()),
+            "{json}"
+        );
         let modified = std::fs::metadata(site.path("root/conf/a")).unwrap().modified().unwrap();
         if touched {
             site.write("root/conf/a", "by somebody");
@@ -105,21 +135,34 @@ fn a_saved_plan_removes_what_was_reviewed() {
         if touched {
             // Restore the file, including its modification time.
             site.write("root/conf/a", "a");
-            std::fs::File::options().write(true).open(site.path("root/conf/a")).unwrap().set_modified(modified).unwrap();
+            std::fs::File::options()
+                .write(true)
+                .open(site.path("root/conf/a"))
+                .unwrap()
+                .set_modified(modified)
+                .unwrap();
         }
     }
-    assert!(site.engine(1, &["apply", "--yes", "--prune", "plan.json"]).contains("cannot be given with a saved plan"));
+    assert!(
+        site.engine(1, &["apply", "--yes", "--prune", "plan.json"])
+            .contains("cannot be given with a saved plan")
+    );
 }
 
 #[test]
 fn much_at_once_has_to_be_meant() {
-    let many: Vec<String> = (0..12).map(|n| format!("copy: {{dest: \"{{{{ root }}}}/f{n}\", content: x}}")).collect();
+    let many: Vec<String> =
+        (0..12).map(|n| format!("copy: {{dest: \"{{{{ root }}}}/f{n}\", content: x}}")).collect();
     let many: Vec<&str> = many.iter().map(String::as_str).chain([KEPT]).collect();
     let site = Folder::new("web", &[("site.yaml", &play(&many)), ("less.yaml", &play(&[KEPT]))]);
     std::fs::create_dir(site.path("root")).unwrap();
     site.engine(0, &args(&["apply", "--yes"], "site.yaml"));
     let said = site.engine(3, &args(&["plan", "--prune"], "less.yaml"));
-    assert!(said.contains("12 of 13 resources are no longer declared") && said.contains("--prune-max 12"), "{said}");
+    assert!(
+        said.contains("12 of 13 resources are no longer declared")
+            && said.contains("--prune-max 12"),
+        "{said}"
+    );
     site.engine(3, &args(&["apply", "--yes", "--prune", "--prune-max", "11"], "less.yaml"));
     assert!(site.path("root/f0").exists());
     site.engine(0, &args(&["apply", "--yes", "--prune", "--prune-max", "12"], "less.yaml"));
@@ -128,8 +171,17 @@ fn much_at_once_has_to_be_meant() {
 
 #[test]
 fn what_a_plan_cannot_know_is_declared_is_not_removed() {
-    let unknown = ["command: echo x\n      register: said", "copy: {dest: \"{{ root }}/{{ said.stdout }}\", content: x}"];
-    let site = Folder::new("web", &[("site.yaml", &play(&[&unknown[..], &[ALL[7]]].concat())), ("less.yaml", &play(&unknown))]);
+    let unknown = [
+        "command: echo x\n      register: said",
+        "copy: {dest: \"{{ root }}/{{ said.stdout }}\", content: x}",
+    ];
+    let site = Folder::new(
+        "web",
+        &[
+            ("site.yaml", &play(&[&unknown[..], &[ALL[7]]].concat())),
+            ("less.yaml", &play(&unknown)),
+        ],
+    );
     std::fs::create_dir(site.path("root")).unwrap();
     site.engine(0, &args(&["apply", "--yes"], "site.yaml"));
     let said = site.engine(0, &args(&["plan", "--prune"], "less.yaml"));
@@ -144,7 +196,9 @@ fn what_a_condition_a_tag_or_a_failure_keeps_from_running_is_still_declared() {
         play(&[
             KEPT,
             &format!("copy: {{dest: \"{{{{ root }}}}/once\", content: x}}\n      when: {then}"),
-            &format!("copy: {{dest: \"{{{{ root }}}}/{{{{ item }}}}\", content: x}}\n      loop: [one]\n      when: {then}"),
+            &format!(
+                "copy: {{dest: \"{{{{ root }}}}/{{{{ item }}}}\", content: x}}\n      loop: [one]\n      when: {then}"
+            ),
             "copy: {dest: \"{{ root }}/tagged\", content: x}\n      tags: [never, rare]",
             &format!("include_tasks: more.yaml\n      when: {then}"),
         ])
@@ -155,13 +209,18 @@ fn what_a_condition_a_tag_or_a_failure_keeps_from_running_is_still_declared() {
     site.engine(0, &args(&["apply", "--yes", "--tags", "all,rare"], "site.yaml"));
     site.write("site.yaml", &tasks("false"));
     let said = site.engine(0, &args(&["plan", "--prune", "--prune-max", "9"], "site.yaml"));
-    let held = said.lines().find(|line| line.ends_with("this run did not evaluate it")).unwrap_or_default();
+    let held = said
+        .lines()
+        .find(|line| line.ends_with("this run did not evaluate it"))
+        .unwrap_or_default();
     assert_eq!(held.matches("file /").count(), 4, "{said}");
     assert!(said.contains("no changes"), "{said}");
 
-    let fails = play(&["copy: {dest: \"{{ root }}/no/folder\", content: x}\n      ignore_errors: true"]);
+    let fails =
+        play(&["copy: {dest: \"{{ root }}/no/folder\", content: x}\n      ignore_errors: true"]);
     site.write("site.yaml", &fails);
-    let said = site.engine(0, &args(&["apply", "--yes", "--prune", "--prune-max", "9"], "site.yaml"));
+    let said =
+        site.engine(0, &args(&["apply", "--yes", "--prune", "--prune-max", "9"], "site.yaml"));
     assert!(said.contains("the run did not complete every task"), "{said}");
     assert_eq!(std::fs::read_dir(site.path("root")).unwrap().count(), 5);
 }
@@ -169,17 +228,25 @@ fn what_a_condition_a_tag_or_a_failure_keeps_from_running_is_still_declared() {
 #[test]
 fn a_connection_that_is_reset_in_the_middle_changes_nothing_of_what_is_declared() {
     let mark = "shell: echo once >> {{ root }}/log";
-    let tasks =
-        [KEPT, mark, "meta: reset_connection", "copy: {dest: \"{{ root }}/last\", content: last}", "command: test -e {{ root }}/there"];
-    let site = Folder::new("web", &[("site.yaml", &play(&tasks)), ("less.yaml", &play(&tasks[1..]))]);
+    let tasks = [
+        KEPT,
+        mark,
+        "meta: reset_connection",
+        "copy: {dest: \"{{ root }}/last\", content: last}",
+        "command: test -e {{ root }}/there",
+    ];
+    let site =
+        Folder::new("web", &[("site.yaml", &play(&tasks)), ("less.yaml", &play(&tasks[1..]))]);
     std::fs::create_dir(site.path("root")).unwrap();
     site.engine(3, &args(&["apply", "--yes"], "site.yaml"));
     site.write("root/there", "");
     site.engine(0, &args(&["apply", "--yes", "--resume"], "site.yaml"));
     assert_eq!(site.read("root/log"), "once\n", "what was done before is not done again");
-    let ledger: serde_json::Value = serde_json::from_str(&site.read("state/engine/ledger.json")).unwrap();
+    let ledger: serde_json::Value =
+        serde_json::from_str(&site.read("state/engine/ledger.json")).unwrap();
     let tasks = ledger["deployments"][0]["tasks"].as_array().unwrap();
-    let declared: Vec<&str> = tasks.iter().filter_map(|task| task["claims"][0]["id"]["path"].as_str()).collect();
+    let declared: Vec<&str> =
+        tasks.iter().filter_map(|task| task["claims"][0]["id"]["path"].as_str()).collect();
     let names: Vec<&str> = declared.iter().filter_map(|path| path.rsplit('/').next()).collect();
     assert_eq!(names, ["kept", "last"], "each once");
     for _ in 0..2 {

@@ -13,7 +13,8 @@ const SITE: &str = r#"
 const JOBS: &str = "jobs:\n  - {name: look, every: 1h, run: drift -i hosts}\n  - {name: approved, every: 1h, plans: approved}\n";
 
 fn folder() -> Folder {
-    let folder = Folder::new("web", &[("site.yaml", SITE), ("wanted", "one"), ("serve.yaml", JOBS)]);
+    let folder =
+        Folder::new("web", &[("site.yaml", SITE), ("wanted", "one"), ("serve.yaml", JOBS)]);
     folder.engine(0, &["apply", "--yes"]);
     std::fs::create_dir(folder.path("approved")).unwrap();
     folder
@@ -27,11 +28,21 @@ fn approved_plans_are_applied_once_and_drift_is_told() {
     folder.write("out", "by hand\n");
     folder.engine(0, &["plan", "--out", "approved/b.json"]);
     let said = folder.engine(5, &["serve", "--once"]);
-    assert!(said.contains("look: 1 resource of web drifted\n") && said.contains("look: ended with 2 after"), "{said}");
-    assert!(said.contains("approved: ") && folder.path("approved/stale/a.json").exists(), "the host is not as it was: {said}");
+    assert!(
+        said.contains("look: 1 resource of web drifted\n")
+            && said.contains("look: ended with 2 after"),
+        "{said}"
+    );
+    assert!(
+        said.contains("approved: ") && folder.path("approved/stale/a.json").exists(),
+        "the host is not as it was: {said}"
+    );
     assert!(folder.path("approved/applied/b.json").exists(), "{said}");
     assert_eq!(folder.read("out"), "two\n");
-    assert!(folder.engine(0, &["serve", "--once"]).contains("approved: ended with 0"), "there is no plan left");
+    assert!(
+        folder.engine(0, &["serve", "--once"]).contains("approved: ended with 0"),
+        "there is no plan left"
+    );
 }
 
 #[test]
@@ -54,7 +65,8 @@ fn figures_are_told_until_the_program_is_told_to_end() {
         stream.read_to_string(&mut answer).unwrap();
         answer
     };
-    let is_told = || ask("/metrics").contains("engine_drifted_resources{job_name=\"look\",host=\"web\"} 1\n");
+    let is_told =
+        || ask("/metrics").contains("engine_drifted_resources{job_name=\"look\",host=\"web\"} 1\n");
     assert!(
         (0..100).any(|_| is_told() || {
             std::thread::sleep(Duration::from_millis(100));
@@ -63,7 +75,9 @@ fn figures_are_told_until_the_program_is_told_to_end() {
         "{}",
         ask("/metrics")
     );
-    assert!(ask("/healthz").starts_with("HTTP/1.1 200") && ask("/other").starts_with("HTTP/1.1 404"));
+    assert!(
+        ask("/healthz").starts_with("HTTP/1.1 200") && ask("/other").starts_with("HTTP/1.1 404")
+    );
     let id = rustix::process::Pid::from_child(&server);
     rustix::process::kill_process(id, rustix::process::Signal::TERM).unwrap();
     assert!(server.wait().unwrap().success());
@@ -73,12 +87,19 @@ fn figures_are_told_until_the_program_is_told_to_end() {
 fn what_runs_comes_to_its_end_before_the_program_does() {
     let folder = folder();
     folder.write("slow.yaml", &SITE.replace("    - copy:", "    - command: sleep 2\n    - copy:"));
-    folder.write("serve.yaml", "jobs: [{name: slow, every: 1h, run: apply --yes -i hosts slow.yaml}]\n");
+    folder.write(
+        "serve.yaml",
+        "jobs: [{name: slow, every: 1h, run: apply --yes -i hosts slow.yaml}]\n",
+    );
     folder.write("wanted", "two");
     let mut server = folder.start(&["serve", "--listen", "off"]);
     let mut said = BufReader::new(server.stderr.take().unwrap()).lines();
     assert!(said.by_ref().any(|line| line.unwrap().starts_with("slow: ")), "the job has begun");
-    rustix::process::kill_process(rustix::process::Pid::from_child(&server), rustix::process::Signal::TERM).unwrap();
+    rustix::process::kill_process(
+        rustix::process::Pid::from_child(&server),
+        rustix::process::Signal::TERM,
+    )
+    .unwrap();
     let rest: Vec<String> = said.map(Result::unwrap).collect();
     assert!(server.wait().unwrap().success());
     assert!(rest.iter().any(|line| line.starts_with("slow: ended with 0")), "{rest:?}");

@@ -1,4 +1,5 @@
-//! A secret that is read back from a host, or is part of a path, appears in no output and no stored state.
+//! A secret that is read back from a host, or is part of a path, appears in no output and no stored
+//! state.
 
 use super::orphans::{declare, site};
 use crate::support::project::Project;
@@ -15,9 +16,11 @@ fn with_token(tasks: &str) -> Project {
 /// Plans and applies, and checks everything that is printed or stored.
 fn assert_hidden(project: &Project, more_options: &str) {
     let plan = project.run(0, &format!("plan {OPTIONS} --out plan.json{more_options}"));
-    let apply = project.run(0, &format!("apply --yes --diff -v --report report.html {OPTIONS}{more_options}"));
+    let apply = project
+        .run(0, &format!("apply --yes --diff -v --report report.html {OPTIONS}{more_options}"));
     let records = ["history -v -i hosts", "drift -i hosts"].map(|command| project.run(0, command));
-    let files = ["plan.json", "report.html", ".state/engine/ledger.json"].map(|name| project.lines(name).concat());
+    let files = ["plan.json", "report.html", ".state/engine/ledger.json"]
+        .map(|name| project.lines(name).concat());
     for text in [plan, apply].into_iter().chain(records).chain(files) {
         assert!(!text.contains(SECRET), "{}\n{text}", project.lines("site.yaml").join("\n"));
     }
@@ -25,7 +28,12 @@ fn assert_hidden(project: &Project, more_options: &str) {
 
 #[test]
 fn values_next_to_a_secret_stay_visible() {
-    for expression in ["settings | combine({})", "settings | to_json", "settings | dict2items", "[settings, 'unrelated'] | to_nice_yaml"] {
+    for expression in [
+        "settings | combine({})",
+        "settings | to_json",
+        "settings | dict2items",
+        "[settings, 'unrelated'] | to_nice_yaml",
+    ] {
         let project = with_token(&format!(
             "\n  - copy: {{dest: @/settings, content: \"{{{{ {expression} }}}}\"}}\
              \n    vars: {{settings: {{directory: releases, url: 'db://{{{{ token }}}}'}}}}\
@@ -40,20 +48,57 @@ fn values_next_to_a_secret_stay_visible() {
 #[test]
 fn a_secret_stays_hidden_when_it_is_read_back() {
     let write = "\n  - copy: {dest: @/login, content: \"password = {{ token }}\\n\"}";
-    let copy =
-        |value: &str| format!("\n  - copy: {{dest: @/copy, content: \"{{{{ {value} }}}}\"}}\n  - debug: {{msg: \"{{{{ {value} }}}}\"}}");
+    let copy = |value: &str| {
+        format!(
+            "\n  - copy: {{dest: @/copy, content: \"{{{{ {value} }}}}\"}}\n  - debug: {{msg: \"{{{{ {value} }}}}\"}}"
+        )
+    };
     for (read, needs_writing_task) in [
-        (format!("\n  - {{slurp: {{src: @/login}}, register: read}}{}", copy("read.content | b64decode")), false),
-        (format!("\n  - {{command: cat @/login, register: read, changed_when: false}}{}", copy("read.stdout")), false),
-        (format!("\n  - {{shell: cut -d= -f2 <@/login, register: read, changed_when: false}}{}", copy("read.stdout_lines[0]")), false),
+        (
+            format!(
+                "\n  - {{slurp: {{src: @/login}}, register: read}}{}",
+                copy("read.content | b64decode")
+            ),
+            false,
+        ),
+        (
+            format!(
+                "\n  - {{command: cat @/login, register: read, changed_when: false}}{}",
+                copy("read.stdout")
+            ),
+            false,
+        ),
+        (
+            format!(
+                "\n  - {{shell: cut -d= -f2 <@/login, register: read, changed_when: false}}{}",
+                copy("read.stdout_lines[0]")
+            ),
+            false,
+        ),
         ("\n  - copy: {src: @/login, dest: @/copy, remote_src: true}".to_owned(), false),
-        (format!("\n  - {{shell: cd @; base64 login, register: read, changed_when: false}}{}", copy("read.stdout | b64decode")), true),
-        (format!("\n  - fetch: {{src: @/login, dest: @/fetched, flat: true}}{}", copy("lookup('file', '@/fetched')")), true),
+        (
+            format!(
+                "\n  - {{shell: cd @; base64 login, register: read, changed_when: false}}{}",
+                copy("read.stdout | b64decode")
+            ),
+            true,
+        ),
+        (
+            format!(
+                "\n  - fetch: {{src: @/login, dest: @/fetched, flat: true}}{}",
+                copy("lookup('file', '@/fetched')")
+            ),
+            true,
+        ),
     ] {
         let project = with_token(&format!("{write}{read}"));
         assert_hidden(&project, "");
         // Repeat with the writing task unchanged, and then with it removed.
-        for tasks in [format!("{write}{read}"), read].into_iter().take(if needs_writing_task { 1 } else { 2 }) {
+        for tasks in [format!("{write}{read}"), read].into_iter().take(if needs_writing_task {
+            1
+        } else {
+            2
+        }) {
             declare(&project, &tasks);
             std::fs::remove_file(project.path("out/copy")).unwrap();
             assert_hidden(&project, "");
@@ -73,7 +118,8 @@ fn a_path_with_a_secret_is_checked_and_pruned_without_showing_it() {
     assert!(drift.contains("hook-(sensitive)/list") && !drift.contains(SECRET), "{drift}");
     assert_hidden(&project, "");
     declare(&project, "");
-    let plan = project.run(0, "plan -i hosts site.yaml --project shop --prune --prune-max 9 --out plan.json");
+    let plan = project
+        .run(0, "plan -i hosts site.yaml --project shop --prune --prune-max 9 --out plan.json");
     let apply = project.run(0, "apply --yes -v plan.json");
     assert!(![plan, apply, project.lines("plan.json").concat()].concat().contains(SECRET));
     assert_eq!(std::fs::read_dir(project.path("out")).unwrap().count(), 1);

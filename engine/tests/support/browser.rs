@@ -26,16 +26,26 @@ impl Drop for Browser {
 impl Browser {
     /// Returns `None` if chromedriver is missing and `ENGINE_TESTS=local` allows skipping the test.
     pub(crate) fn start() -> Option<Browser> {
-        let driver = Command::new("chromedriver").arg("--port=0").stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn();
+        let driver = Command::new("chromedriver")
+            .arg("--port=0")
+            .stdin(Stdio::null())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::null())
+            .spawn();
         let Ok(mut driver) = driver else {
             let local = std::env::var_os("ENGINE_TESTS").is_some_and(|v| v == "local");
-            assert!(local, "there is no chromedriver: install chromium-driver, or set ENGINE_TESTS=local to leave such cases out");
+            assert!(
+                local,
+                "there is no chromedriver: install chromium-driver, or set ENGINE_TESTS=local to leave such cases out"
+            );
             eprintln!("not run: there is no chromedriver");
             return None;
         };
         let said = BufReader::new(driver.stdout.take().unwrap()).lines().map_while(Result::ok);
-        let port =
-            said.filter_map(|line| line.split("on port ").nth(1)?.trim_end_matches('.').parse().ok()).find(|port| *port > 0).unwrap();
+        let port = said
+            .filter_map(|line| line.split("on port ").nth(1)?.trim_end_matches('.').parse().ok())
+            .find(|port| *port > 0)
+            .unwrap();
         let profile = tempfile::tempdir().unwrap();
         let mut args: Vec<String> = "--headless --no-sandbox --disable-gpu --disable-quic --no-first-run --disable-background-networking \
             --disable-component-update --disable-sync --window-size=1200,900"
@@ -43,8 +53,10 @@ impl Browser {
             .map(String::from)
             .collect();
         args.push(format!("--user-data-dir={}", profile.path().display()));
-        let wanted = json!({"capabilities": {"alwaysMatch": {"goog:chromeOptions": {"args": args}}}});
-        let session = call(port, "POST", "/session", &wanted)["sessionId"].as_str().unwrap().to_string();
+        let wanted =
+            json!({"capabilities": {"alwaysMatch": {"goog:chromeOptions": {"args": args}}}});
+        let session =
+            call(port, "POST", "/session", &wanted)["sessionId"].as_str().unwrap().to_string();
         Some(Browser { driver, port, session: format!("/session/{session}"), _profile: profile })
     }
 
@@ -89,16 +101,31 @@ impl Browser {
 
     /// Sends key presses to the focused element.
     pub(crate) fn keys(&self, keys: &str) {
-        let actions: Vec<Value> =
-            keys.chars().flat_map(|key| ["keyDown", "keyUp"].map(|kind| json!({"type": kind, "value": key.to_string()}))).collect();
-        self.post("actions", &json!({"actions": [{"type": "key", "id": "keyboard", "actions": actions}]}));
+        let actions: Vec<Value> = keys
+            .chars()
+            .flat_map(|key| {
+                ["keyDown", "keyUp"].map(|kind| json!({"type": kind, "value": key.to_string()}))
+            })
+            .collect();
+        self.post(
+            "actions",
+            &json!({"actions": [{"type": "key", "id": "keyboard", "actions": actions}]}),
+        );
     }
 
     /// Emulates a phone screen with a light or dark colour scheme.
     pub(crate) fn phone(&self, shade: &str) {
-        let tell = |cmd: &str, params: Value| self.post("goog/cdp/execute", &json!({"cmd": cmd, "params": params}));
-        tell("Emulation.setDeviceMetricsOverride", json!({"width": 390, "height": 844, "deviceScaleFactor": 2, "mobile": true}));
-        tell("Emulation.setEmulatedMedia", json!({"features": [{"name": "prefers-color-scheme", "value": shade}]}));
+        let tell = |cmd: &str, params: Value| {
+            self.post("goog/cdp/execute", &json!({"cmd": cmd, "params": params}))
+        };
+        tell(
+            "Emulation.setDeviceMetricsOverride",
+            json!({"width": 390, "height": 844, "deviceScaleFactor": 2, "mobile": true}),
+        );
+        tell(
+            "Emulation.setEmulatedMedia",
+            json!({"features": [{"name": "prefers-color-scheme", "value": shade}]}),
+        );
     }
 }
 
@@ -112,7 +139,10 @@ fn call(port: u16, method: &str, path: &str, body: &Value) -> Value {
     let mut reader = BufReader::new(stream);
     let (mut line, mut length) = (String::new(), 0);
     while reader.read_line(&mut line).unwrap() > 2 {
-        length = line.to_lowercase().strip_prefix("content-length:").map_or(length, |n| n.trim().parse().unwrap());
+        length = line
+            .to_lowercase()
+            .strip_prefix("content-length:")
+            .map_or(length, |n| n.trim().parse().unwrap());
         line.clear();
     }
     let mut answer = vec![0; length];

@@ -57,14 +57,32 @@ pub(crate) fn role_archive(files: &[(&str, &str)]) -> Vec<u8> {
 
 impl Site {
     /// Adds a version of a collection with one module.
-    pub(crate) fn collection(mut self, name: &str, version: &str, dependencies: &[(&str, &str)]) -> Site {
+    pub(crate) fn collection(
+        mut self,
+        name: &str,
+        version: &str,
+        dependencies: &[(&str, &str)],
+    ) -> Site {
         let folder = tempfile::tempdir().unwrap();
         let (space, short) = name.split_once('.').unwrap();
-        let needs: String = dependencies.iter().map(|(name, range)| format!("  {name}: '{range}'\n")).collect();
-        let about = format!("namespace: {space}\nname: {short}\nversion: {version}\nlicense: [MIT]\ndependencies:\n{needs}");
-        write(folder.path(), &[("galaxy.yml", about.as_str()), ("plugins/modules/hello.py", version), ("README.md", "# Hello\n")]);
+        let needs: String =
+            dependencies.iter().map(|(name, range)| format!("  {name}: '{range}'\n")).collect();
+        let about = format!(
+            "namespace: {space}\nname: {short}\nversion: {version}\nlicense: [MIT]\ndependencies:\n{needs}"
+        );
+        write(
+            folder.path(),
+            &[
+                ("galaxy.yml", about.as_str()),
+                ("plugins/modules/hello.py", version),
+                ("README.md", "# Hello\n"),
+            ],
+        );
         let info = manifest::source(folder.path()).unwrap().unwrap();
-        let archive = Archive { bytes: manifest::build(folder.path(), &info).unwrap(), dependencies: json!(info.dependencies) };
+        let archive = Archive {
+            bytes: manifest::build(folder.path(), &info).unwrap(),
+            dependencies: json!(info.dependencies),
+        };
         self.collections.entry(name.into()).or_default().insert(version.into(), archive);
         self
     }
@@ -82,7 +100,11 @@ impl Site {
     pub(crate) fn start(self) -> Galaxy {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
-        let (site, asked, failed) = (Arc::new(self), Arc::new(Mutex::new(Vec::new())), Arc::new(Mutex::new(HashMap::new())));
+        let (site, asked, failed) = (
+            Arc::new(self),
+            Arc::new(Mutex::new(Vec::new())),
+            Arc::new(Mutex::new(HashMap::new())),
+        );
         let requests: Arc<Mutex<Vec<String>>> = asked.clone();
         std::thread::spawn(move || {
             for stream in listener.incoming().map_while(Result::ok) {
@@ -94,7 +116,12 @@ impl Site {
         Galaxy { url, requests }
     }
 
-    fn serve(&self, mut stream: TcpStream, asked: &Mutex<Vec<String>>, failed: &Mutex<HashMap<String, usize>>) -> std::io::Result<()> {
+    fn serve(
+        &self,
+        mut stream: TcpStream,
+        asked: &Mutex<Vec<String>>,
+        failed: &Mutex<HashMap<String, usize>>,
+    ) -> std::io::Result<()> {
         let mut reader = BufReader::new(stream.try_clone()?);
         let (mut first, mut authorization, mut length) = (String::new(), String::new(), 0);
         reader.read_line(&mut first)?;
@@ -122,17 +149,32 @@ impl Site {
         let is_download = target.starts_with("/download/");
         let (status, more, content) = if fails {
             ("503 Busy", "Retry-After: 0\r\n".to_owned(), Vec::new())
-        } else if self.token.as_ref().is_some_and(|token| !is_download && authorization != format!("Token {token}")) {
-            ("401 Unauthorized", String::new(), json!({"errors": [{"detail": "Invalid token."}]}).to_string().into_bytes())
+        } else if self
+            .token
+            .as_ref()
+            .is_some_and(|token| !is_download && authorization != format!("Token {token}"))
+        {
+            (
+                "401 Unauthorized",
+                String::new(),
+                json!({"errors": [{"detail": "Invalid token."}]}).to_string().into_bytes(),
+            )
         } else if let Some(other) = self.downloads_at.as_ref().filter(|_| is_download) {
             ("302 Found", format!("Location: {other}{target}\r\n"), Vec::new())
         } else {
             match self.answer(&target, &body) {
                 Some(content) => ("200 OK", String::new(), content),
-                None => ("404 Not Found", String::new(), json!({"errors": [{"detail": "Not found."}]}).to_string().into_bytes()),
+                None => (
+                    "404 Not Found",
+                    String::new(),
+                    json!({"errors": [{"detail": "Not found."}]}).to_string().into_bytes(),
+                ),
             }
         };
-        let mut head = format!("HTTP/1.1 {status}\r\nContent-Length: {}\r\nConnection: close\r\n{more}", content.len());
+        let mut head = format!(
+            "HTTP/1.1 {status}\r\nContent-Length: {}\r\nConnection: close\r\n{more}",
+            content.len()
+        );
         if !is_download {
             head.push_str("Content-Type: application/json\r\n");
         }
@@ -143,10 +185,13 @@ impl Site {
 
     fn answer(&self, target: &str, body: &[u8]) -> Option<Vec<u8>> {
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
-        let query: HashMap<&str, &str> = query.split('&').filter_map(|pair| pair.split_once('=')).collect();
+        let query: HashMap<&str, &str> =
+            query.split('&').filter_map(|pair| pair.split_once('=')).collect();
         let parts: Vec<&str> = path.trim_matches('/').split('/').collect();
         let json = match parts.as_slice() {
-            ["api"] => json!({ "available_versions": { "v3": "v3/", "v1": "v1/" }, "server_version": "4.9.0" }),
+            ["api"] => {
+                json!({ "available_versions": { "v3": "v3/", "v1": "v1/" }, "server_version": "4.9.0" })
+            }
             ["api", "v3", "collections", space, name] => {
                 let versions = self.collections.get(&format!("{space}.{name}"))?;
                 let newest = versions.keys().last()?;
@@ -155,15 +200,24 @@ impl Site {
             ["api", "v3", "collections", space, name, "versions"] => {
                 let versions = self.collections.get(&format!("{space}.{name}"))?;
                 // Two versions per page, regardless of the requested limit.
-                let offset: usize = query.get("offset").and_then(|offset| offset.parse().ok()).unwrap_or(0);
-                let list: Vec<Json> =
-                    versions.keys().skip(offset).take(2).map(|v| json!({ "version": v, "href": format!("{path}{v}/") })).collect();
-                let next = (offset + 2 < versions.len()).then(|| format!("{path}?limit=2&offset={}", offset + 2));
+                let offset: usize =
+                    query.get("offset").and_then(|offset| offset.parse().ok()).unwrap_or(0);
+                let list: Vec<Json> = versions
+                    .keys()
+                    .skip(offset)
+                    .take(2)
+                    .map(|v| json!({ "version": v, "href": format!("{path}{v}/") }))
+                    .collect();
+                let next = (offset + 2 < versions.len())
+                    .then(|| format!("{path}?limit=2&offset={}", offset + 2));
                 json!({ "meta": { "count": versions.len() }, "links": { "next": next }, "data": list })
             }
             ["api", "v3", "collections", space, name, "versions", version] => {
                 let archive = self.collections.get(&format!("{space}.{name}"))?.get(*version)?;
-                let digest: String = Sha256::digest(&archive.bytes).iter().map(|byte| format!("{byte:02x}")).collect();
+                let digest: String = Sha256::digest(&archive.bytes)
+                    .iter()
+                    .map(|byte| format!("{byte:02x}"))
+                    .collect();
                 let digest = if self.wrong_digest { "0".repeat(64) } else { digest };
                 let file = format!("{space}-{name}-{version}.tar.gz");
                 let url = self.archive_url.clone().unwrap_or_else(|| format!("/download/{file}"));
@@ -176,7 +230,11 @@ impl Site {
             }
             ["api", "v1", "search", "roles"] => {
                 let word = query.get("autocomplete").copied().unwrap_or_default();
-                let found = self.roles.keys().filter(|name| name.contains(word)).filter_map(|name| name.split_once('.'));
+                let found = self
+                    .roles
+                    .keys()
+                    .filter(|name| name.contains(word))
+                    .filter_map(|name| name.split_once('.'));
                 let list = found.map(|(owner, name)| json!({ "username": owner, "name": name, "description": format!("Does {name}.") }));
                 json!({ "count": 1, "results": list.collect::<Vec<_>>() })
             }
@@ -184,12 +242,16 @@ impl Site {
                 json!([{ "id": 4, "source": "travis", "github_user": "me", "github_repo": "web" }])
             }
             ["api", "v1", "notification_secrets", ..] => json!({ "id": 4 }),
-            ["api", "v1", "removerole"] => json!({ "deleted_roles": [{ "namespace": "acme", "name": query.get("github_repo")? }] }),
+            ["api", "v1", "removerole"] => {
+                json!({ "deleted_roles": [{ "namespace": "acme", "name": query.get("github_repo")? }] })
+            }
             ["api", "v1", "imports"] if body.is_empty() => {
                 let messages = json!([{ "message_type": "INFO", "message_text": "read" }]);
                 json!({ "results": [{ "id": 5, "state": "SUCCESS", "summary_fields": { "task_messages": messages } }] })
             }
-            ["api", "v1", "imports"] => json!({ "results": [{ "id": 5, "asked": String::from_utf8_lossy(body) }] }),
+            ["api", "v1", "imports"] => {
+                json!({ "results": [{ "id": 5, "asked": String::from_utf8_lossy(body) }] })
+            }
             ["api", "v1", "roles"] => {
                 let name = format!("{}.{}", query.get("owner__username")?, query.get("name")?);
                 let found = self.roles.keys().position(|role| *role == name);
@@ -200,27 +262,37 @@ impl Site {
             ["api", "v1", "roles", id, "versions"] => {
                 let (name, versions) = self.roles.iter().nth(id.parse().ok()?)?;
                 let page: usize = query.get("page").and_then(|page| page.parse().ok()).unwrap_or(1);
-                let list = versions
-                    .iter()
-                    .skip((page - 1) * 2)
-                    .take(2)
-                    .map(|(v, _)| json!({ "name": v, "source": format!("/download/{name}/{v}.tar.gz") }));
+                let list = versions.iter().skip((page - 1) * 2).take(2).map(
+                    |(v, _)| json!({ "name": v, "source": format!("/download/{name}/{v}.tar.gz") }),
+                );
                 let next = (page * 2 < versions.len()).then(|| format!("{path}?page={}", page + 1));
                 json!({ "count": versions.len(), "results": list.collect::<Vec<_>>(), "next_link": next })
             }
             ["api", "v3", "artifacts", "collections"] => {
-                let is_whole =
-                    body.windows(4).any(|bytes| bytes == [0x1f, 0x8b, 8, 0]) && String::from_utf8_lossy(body).contains("name=\"sha256\"");
+                let is_whole = body.windows(4).any(|bytes| bytes == [0x1f, 0x8b, 8, 0])
+                    && String::from_utf8_lossy(body).contains("name=\"sha256\"");
                 json!({ "task": is_whole.then_some("/api/v3/imports/collections/7/")? })
             }
-            ["api", "v3", "imports", "collections", "7"] => json!({ "state": "completed", "messages": [] }),
+            ["api", "v3", "imports", "collections", "7"] => {
+                json!({ "state": "completed", "messages": [] })
+            }
             ["download", file] => {
-                let found = self.collections.iter().flat_map(|(name, versions)| versions.iter().map(move |version| (name, version)));
-                let mut named = found.map(|(name, (version, archive))| (format!("{}-{version}.tar.gz", name.replace('.', "-")), archive));
-                return named.find(|(name, _)| name == file).map(|(_, archive)| archive.bytes.clone());
+                let found = self.collections.iter().flat_map(|(name, versions)| {
+                    versions.iter().map(move |version| (name, version))
+                });
+                let mut named = found.map(|(name, (version, archive))| {
+                    (format!("{}-{version}.tar.gz", name.replace('.', "-")), archive)
+                });
+                return named
+                    .find(|(name, _)| name == file)
+                    .map(|(_, archive)| archive.bytes.clone());
             }
             ["download", role, file] => {
-                let found = self.roles.get(*role)?.iter().find(|(version, _)| *file == format!("{version}.tar.gz"));
+                let found = self
+                    .roles
+                    .get(*role)?
+                    .iter()
+                    .find(|(version, _)| *file == format!("{version}.tar.gz"));
                 return found.map(|(_, bytes)| bytes.clone());
             }
             _ => return None,

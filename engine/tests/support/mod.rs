@@ -26,13 +26,22 @@ impl Drop for Server {
 }
 
 fn key(path: &Path) {
-    let made = Command::new("ssh-keygen").args(["-q", "-t", "ed25519", "-N", "", "-f"]).arg(path).status().unwrap();
+    let made = Command::new("ssh-keygen")
+        .args(["-q", "-t", "ed25519", "-N", "", "-f"])
+        .arg(path)
+        .status()
+        .unwrap();
     assert!(made.success());
 }
 
 /// Replaces the current user with `owner` as the owner of new files in the output.
 pub(crate) fn owned_by(owner: &str, said: &str) -> String {
-    let own = |option: &str| String::from_utf8(Command::new("id").arg(option).output().unwrap().stdout).unwrap().trim().to_owned();
+    let own = |option: &str| {
+        String::from_utf8(Command::new("id").arg(option).output().unwrap().stdout)
+            .unwrap()
+            .trim()
+            .to_owned()
+    };
     said.replace(&format!("owner {}:{}", own("-un"), own("-gn")), &format!("owner {owner}:{owner}"))
 }
 
@@ -46,7 +55,9 @@ pub(crate) fn left_out(why: &str) {
 impl Server {
     /// Returns `None` if sshd is missing and `ENGINE_TESTS=local` allows skipping the test.
     pub(crate) fn start() -> Option<Server> {
-        let sshd = ["/usr/sbin/sshd", "/usr/bin/sshd", "/usr/lib/ssh/sshd"].into_iter().find(|path| Path::new(path).exists());
+        let sshd = ["/usr/sbin/sshd", "/usr/bin/sshd", "/usr/lib/ssh/sshd"]
+            .into_iter()
+            .find(|path| Path::new(path).exists());
         let Some(sshd) = sshd else {
             left_out("there is no sshd");
             return None;
@@ -73,7 +84,13 @@ impl Server {
         };
         std::fs::write(at("known"), known("host")).unwrap();
         std::fs::write(at("changed"), known("other_host")).unwrap();
-        let sshd = Command::new(sshd).args(["-D", "-f"]).arg(at("config")).stdin(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+        let sshd = Command::new(sshd)
+            .args(["-D", "-f"])
+            .arg(at("config"))
+            .stdin(Stdio::null())
+            .stderr(Stdio::null())
+            .spawn()
+            .unwrap();
         let server = Server { dir, port, sshd };
         for _ in 0..100 {
             if std::net::TcpStream::connect(("127.0.0.1", port)).is_ok() {

@@ -13,9 +13,13 @@ impl Project {
         project
     }
 
-    /// Creates a project whose `site.yaml` runs `tasks` on `localhost`. The text may continue with further keys of the play.
+    /// Creates a project whose `site.yaml` runs `tasks` on `localhost`. The text may continue with
+    /// further keys of the play.
     pub(crate) fn with_tasks(tasks: &str) -> Project {
-        Project::new(&[("site.yaml", &format!("- hosts: localhost\n  gather_facts: false\n  tasks:{tasks}"))])
+        Project::new(&[(
+            "site.yaml",
+            &format!("- hosts: localhost\n  gather_facts: false\n  tasks:{tasks}"),
+        )])
     }
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {
@@ -29,10 +33,15 @@ impl Project {
 
     /// Returns the lines of a file, or none if it does not exist.
     pub(crate) fn lines(&self, name: &str) -> Vec<String> {
-        std::fs::read_to_string(self.path(name)).unwrap_or_default().lines().map(str::to_owned).collect()
+        std::fs::read_to_string(self.path(name))
+            .unwrap_or_default()
+            .lines()
+            .map(str::to_owned)
+            .collect()
     }
 
-    /// Runs `engine` with space-separated arguments, asserts its exit code, and returns its standard error and output.
+    /// Runs `engine` with space-separated arguments, asserts its exit code, and returns its
+    /// standard error and output.
     #[track_caller]
     pub(crate) fn run(&self, code: i32, arguments: &str) -> String {
         self.run_with(code, arguments, &[])
@@ -40,17 +49,34 @@ impl Project {
 
     /// Like `run`, with additional environment variables.
     #[track_caller]
-    pub(crate) fn run_with(&self, code: i32, arguments: &str, environment: &[(&str, &str)]) -> String {
+    pub(crate) fn run_with(
+        &self,
+        code: i32,
+        arguments: &str,
+        environment: &[(&str, &str)],
+    ) -> String {
         let (found, text) = self.try_run(arguments, environment);
         assert_eq!(found, Some(code), "engine {arguments}\n{text}");
         text
     }
 
     /// Runs `engine`, and returns its exit code and its standard error and output.
-    pub(crate) fn try_run(&self, arguments: &str, environment: &[(&str, &str)]) -> (Option<i32>, String) {
+    pub(crate) fn try_run(
+        &self,
+        arguments: &str,
+        environment: &[(&str, &str)],
+    ) -> (Option<i32>, String) {
         let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-        command.args(arguments.split(' ')).current_dir(self.0.path()).stdin(Stdio::null()).env_clear().envs(environment.iter().copied());
-        command.env("PATH", std::env::var_os("PATH").unwrap()).env("HOME", self.0.path()).env("XDG_STATE_HOME", self.path(".state"));
+        command
+            .args(arguments.split(' '))
+            .current_dir(self.0.path())
+            .stdin(Stdio::null())
+            .env_clear()
+            .envs(environment.iter().copied());
+        command
+            .env("PATH", std::env::var_os("PATH").unwrap())
+            .env("HOME", self.0.path())
+            .env("XDG_STATE_HOME", self.path(".state"));
         let output = command.output().unwrap();
         let text = String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned();
         (output.status.code(), text)

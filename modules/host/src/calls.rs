@@ -26,11 +26,19 @@ mod tests {
         std::fs::write(&path, "x").unwrap();
         assert!(!is_fixed(&path) && !is_mounted(&path));
         set_mode(&path, 0o640).unwrap();
-        assert_eq!(std::os::unix::fs::PermissionsExt::mode(&std::fs::metadata(&path).unwrap().permissions()) & 0o777, 0o640);
+        assert_eq!(
+            std::os::unix::fs::PermissionsExt::mode(
+                &std::fs::metadata(&path).unwrap().permissions()
+            ) & 0o777,
+            0o640
+        );
         std::os::unix::fs::symlink(&path, folder.path().join("link")).unwrap();
         std::fs::create_dir(folder.path().join("inner")).unwrap();
         let above = std::fs::File::open(folder.path()).unwrap();
-        assert!(open_within(above.as_fd(), c"inner").is_ok() && open_within(above.as_fd(), c"link").is_err());
+        assert!(
+            open_within(above.as_fd(), c"inner").is_ok()
+                && open_within(above.as_fd(), c"link").is_err()
+        );
         sync_disk(&above).unwrap();
         let mut memory = memory_file().unwrap();
         memory.write_all(b"said").unwrap();

@@ -27,7 +27,8 @@ use streams::Streams;
 pub const KEPT: usize = protocol::messages::OUTPUT_LIMIT;
 /// Directories that are searched for programs in addition to `PATH`, which often lacks the `sbin`
 /// directories for unprivileged users.
-const STANDARD_PROGRAM_DIRECTORIES: [&str; 6] = ["/usr/local/bin", "/usr/bin", "/bin", "/usr/local/sbin", "/usr/sbin", "/sbin"];
+const STANDARD_PROGRAM_DIRECTORIES: [&str; 6] =
+    ["/usr/local/bin", "/usr/bin", "/bin", "/usr/local/sbin", "/usr/sbin", "/sbin"];
 /// How long a program has to exit after `SIGTERM` before it is killed.
 const GRACE: Duration = Duration::from_secs(2);
 
@@ -165,16 +166,23 @@ impl Children {
             self.signal(rustix::process::Signal::KILL);
         }
         let began = Instant::now();
-        while matches!(self.writing.try_lock(), Err(TryLockError::WouldBlock)) && began.elapsed() < GRACE {
+        while matches!(self.writing.try_lock(), Err(TryLockError::WouldBlock))
+            && began.elapsed() < GRACE
+        {
             std::thread::sleep(Duration::from_millis(2));
         }
         lasts
     }
 
-    /// Takes the lock that makes `end` wait while a file is written. Fails if `end` has been called.
+    /// Takes the lock that makes `end` wait while a file is written. Fails if `end` has been
+    /// called.
     pub fn write(&self) -> Result<std::sync::MutexGuard<'_, ()>, ModuleError> {
         let writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
-        if self.are_ended() { Err(ModuleError::failed("the connection to this host has ended")) } else { Ok(writing) }
+        if self.are_ended() {
+            Err(ModuleError::failed("the connection to this host has ended"))
+        } else {
+            Ok(writing)
+        }
     }
 
     /// Returns true if `end` has been called, so that no more programs may start.
@@ -216,7 +224,11 @@ pub(crate) struct Surroundings<'a> {
 /// because the connection ended. A non-zero exit code is not an error.
 pub(crate) fn run(command: &Command, around: &Surroundings<'_>) -> Result<Output, ModuleError> {
     let (started, own) = (Instant::now(), command.timeout);
-    let deadline = own.and_then(|timeout| started.checked_add(timeout)).into_iter().chain(around.deadline).min();
+    let deadline = own
+        .and_then(|timeout| started.checked_add(timeout))
+        .into_iter()
+        .chain(around.deadline)
+        .min();
     if command.whole {
         return unbreakable::run(command, around, deadline);
     }
@@ -224,10 +236,13 @@ pub(crate) fn run(command: &Command, around: &Surroundings<'_>) -> Result<Output
     if let Some(stdin) = child.stdin.take() {
         feed_stdin(stdin, command.stdin.clone().unwrap_or_default());
     }
-    let ended = Streams::of(&mut child).and_then(|mut streams| Ok((streams.watch(&mut child, deadline, around.children)?, streams)));
+    let ended = Streams::of(&mut child).and_then(|mut streams| {
+        Ok((streams.watch(&mut child, deadline, around.children)?, streams))
+    });
     *around.children.running() = None;
-    let ((status, late), streams) =
-        ended.map_err(|e| ModuleError::failed(format!("cannot wait for `{}`: {}", command.line(), words_of(&e))))?;
+    let ((status, late), streams) = ended.map_err(|e| {
+        ModuleError::failed(format!("cannot wait for `{}`: {}", command.line(), words_of(&e)))
+    })?;
     let Streams { out, err, .. } = streams;
     let code = status.code().unwrap_or_else(|| 128 + status.signal().unwrap_or(0));
     let output = Output { code, stdout: out.kept, stderr: err.kept, cut: out.cut || err.cut };
@@ -235,38 +250,56 @@ pub(crate) fn run(command: &Command, around: &Surroundings<'_>) -> Result<Output
         around.children.await_end();
     }
     if around.children.ended.load(Ordering::SeqCst) {
-        return Err(ModuleError::failed(format!("`{}` was ended because the connection to this host ended", command.line())));
+        return Err(ModuleError::failed(format!(
+            "`{}` was ended because the connection to this host ended",
+            command.line()
+        )));
     }
     if late {
         let after = started.elapsed().as_secs_f64();
-        return Err(Failure::new(format!("`{}` was ended after {after:.0} s, its time limit", command.line()))
-            .with("rc", output.code)
-            .with("stdout", output.text())
-            .with("stderr", output.errors())
-            .into());
+        return Err(Failure::new(format!(
+            "`{}` was ended after {after:.0} s, its time limit",
+            command.line()
+        ))
+        .with("rc", output.code)
+        .with("stdout", output.text())
+        .with("stderr", output.errors())
+        .into());
     }
     Ok(output)
 }
 
 /// Starts a command with pipes, or on `terminal`, the slave side of a pseudo-terminal.
-pub(crate) fn spawn(command: &Command, around: &Surroundings<'_>, terminal: Option<&OwnedFd>) -> Result<Child, ModuleError> {
+pub(crate) fn spawn(
+    command: &Command,
+    around: &Surroundings<'_>,
+    terminal: Option<&OwnedFd>,
+) -> Result<Child, ModuleError> {
     start(command, around, terminal, None).map_err(ModuleError::before_anything)
 }
 
 /// The stdin, stdout and stderr of a program that may outlive this process.
 type Files = [Stdio; 3];
 
-/// Starts a command in its own session and registers it as running. Its streams are `terminal`, else `files`, else pipes; with `files` it
-/// may outlive this process.
-fn start(command: &Command, around: &Surroundings<'_>, terminal: Option<&OwnedFd>, files: Option<Files>) -> Result<Child, ModuleError> {
+/// Starts a command in its own session and registers it as running. Its streams are `terminal`,
+/// else `files`, else pipes; with `files` it may outlive this process.
+fn start(
+    command: &Command,
+    around: &Surroundings<'_>,
+    terminal: Option<&OwnedFd>,
+    files: Option<Files>,
+) -> Result<Child, ModuleError> {
     let Some((program, arguments)) = command.argv.split_first() else {
         return Err(ModuleError::failed("there is no program to run: the command is empty"));
     };
     let mut process = std::process::Command::new(program_path(command, around, program));
     process.arg0(program);
-    let copy = |fd: &OwnedFd| fd.try_clone().map_err(|e| ModuleError::failed(format!("cannot open a terminal: {e}")));
+    let copy = |fd: &OwnedFd| {
+        fd.try_clone().map_err(|e| ModuleError::failed(format!("cannot open a terminal: {e}")))
+    };
     // Restore the original bytes of file names that are not valid UTF-8.
-    process.args(arguments.iter().map(|word| OsString::from_vec(protocol::byte_text::restored(word))));
+    process
+        .args(arguments.iter().map(|word| OsString::from_vec(protocol::byte_text::restored(word))));
     let whole = files.is_some();
     if let Some(terminal) = terminal {
         process.stdin(copy(terminal)?).stdout(copy(terminal)?).stderr(copy(terminal)?);
@@ -280,7 +313,11 @@ fn start(command: &Command, around: &Surroundings<'_>, terminal: Option<&OwnedFd
     process.env("PATH", search_path(std::env::var_os("PATH").unwrap_or_default()));
     process.envs(run_lock::surroundings());
     process.envs(
-        around.environment.iter().chain(&command.environment).map(|(k, v)| (k, OsString::from_vec(protocol::byte_text::restored(v)))),
+        around
+            .environment
+            .iter()
+            .chain(&command.environment)
+            .map(|(k, v)| (k, OsString::from_vec(protocol::byte_text::restored(v)))),
     );
     if let Some(cwd) = &command.cwd {
         process.current_dir(cwd);
@@ -291,7 +328,10 @@ fn start(command: &Command, around: &Surroundings<'_>, terminal: Option<&OwnedFd
     // from starting.
     let mut running = children.running();
     if children.ended.load(Ordering::SeqCst) {
-        return Err(ModuleError::failed(format!("`{}` was not run because the connection to this host ended", command.line())));
+        return Err(ModuleError::failed(format!(
+            "`{}` was not run because the connection to this host ended",
+            command.line()
+        )));
     }
     let mut tries = 0;
     let child = loop {
@@ -353,12 +393,21 @@ fn detach_session(process: &mut std::process::Command, terminal: Option<OwnedFd>
 }
 
 /// Builds the error for a program that could not be started.
-pub(crate) fn cannot_start(command: &Command, around: &Surroundings<'_>, program: &str, error: &io::Error) -> ModuleError {
+pub(crate) fn cannot_start(
+    command: &Command,
+    around: &Surroundings<'_>,
+    program: &str,
+    error: &io::Error,
+) -> ModuleError {
     let missing_cwd = command.cwd.as_ref().filter(|dir| !dir.is_dir());
     let kind = match error.kind() {
         // If `PATH` contains a directory that this user cannot enter, every missing program is
         // reported as "permission denied".
-        io::ErrorKind::PermissionDenied if !program.contains('/') && !is_in_path(command, around, program) => io::ErrorKind::NotFound,
+        io::ErrorKind::PermissionDenied
+            if !program.contains('/') && !is_in_path(command, around, program) =>
+        {
+            io::ErrorKind::NotFound
+        }
         kind => kind,
     };
     let failure = match (kind, missing_cwd) {
@@ -382,14 +431,28 @@ pub(crate) fn cannot_start(command: &Command, around: &Surroundings<'_>, program
 /// Returns the path to execute: `program` itself, or its location in the standard directories if it
 /// is not in `PATH`. A program that the task names is searched for only in `PATH`.
 fn program_path(command: &Command, around: &Surroundings<'_>, program: &str) -> PathBuf {
-    let usual = || STANDARD_PROGRAM_DIRECTORIES.iter().map(|folder| Path::new(folder).join(program)).find(|path| path.is_file());
-    let missing = !command.of_task && !program.contains('/') && !is_in_path(command, around, program);
+    let usual = || {
+        STANDARD_PROGRAM_DIRECTORIES
+            .iter()
+            .map(|folder| Path::new(folder).join(program))
+            .find(|path| path.is_file())
+    };
+    let missing =
+        !command.of_task && !program.contains('/') && !is_in_path(command, around, program);
     missing.then(usual).flatten().unwrap_or_else(|| program.into())
 }
 
 fn is_in_path(command: &Command, around: &Surroundings<'_>, program: &str) -> bool {
-    let given = around.environment.iter().chain(&command.environment).rev().find(|(name, _)| name == "PATH");
-    let path = given.map_or_else(|| search_path(std::env::var_os("PATH").unwrap_or_default()), |(_, path)| path.into());
+    let given = around
+        .environment
+        .iter()
+        .chain(&command.environment)
+        .rev()
+        .find(|(name, _)| name == "PATH");
+    let path = given.map_or_else(
+        || search_path(std::env::var_os("PATH").unwrap_or_default()),
+        |(_, path)| path.into(),
+    );
     std::env::split_paths(&path).any(|folder| folder.join(program).is_file())
 }
 

@@ -1,4 +1,5 @@
-//! Deprecated paths that released versions exported. They exist only so that other programs keep compiling: do not use them here.
+//! Deprecated paths that released versions exported. They exist only so that other programs keep
+//! compiling: do not use them here.
 //!
 //! Each submodule is re-exported by the module that it is named after.
 

@@ -45,7 +45,10 @@ impl LargeContent {
     /// Panics if the range is out of bounds.
     pub fn part(&self, range: Range<usize>) -> LargeContent {
         assert!(range.start <= range.end && range.end <= self.len(), "no such part");
-        LargeContent { held: self.held.clone(), range: self.range.start + range.start..self.range.start + range.end }
+        LargeContent {
+            held: self.held.clone(),
+            range: self.range.start + range.start..self.range.start + range.end,
+        }
     }
 
     /// Converts the content to an in-memory vector.
@@ -183,7 +186,9 @@ impl Write for Gathering {
 /// Creates a temporary file that is deleted when closed, or returns `None` on failure. Tries
 /// `/var/tmp` first, because `/tmp` is often in memory.
 fn anonymous_temp_file() -> Option<File> {
-    [PathBuf::from("/var/tmp"), std::env::temp_dir()].iter().find_map(|folder| tempfile::tempfile_in(folder).ok())
+    [PathBuf::from("/var/tmp"), std::env::temp_dir()]
+        .iter()
+        .find_map(|folder| tempfile::tempfile_in(folder).ok())
 }
 
 #[cfg(test)]

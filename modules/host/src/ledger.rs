@@ -1,11 +1,14 @@
-//! The ledger: which resources each project manages on this host, whether it created them, and the state that its last run left them in.
+//! The ledger: which resources each project manages on this host, whether it created them, and the
+//! state that its last run left them in.
 //!
-//! While a task runs, `tracker` collects the resources that it declares. When the run ends, `merge` enters them in the ledger and
-//! `final_state` records their state. `drift`, `conflicts` and `prune` compare that record with the host. The controller sends its
-//! questions as [`Query`] values.
+//! While a task runs, `tracker` collects the resources that it declares. When the run ends, `merge`
+//! enters them in the ledger and `final_state` records their state. `drift`, `conflicts` and
+//! `prune` compare that record with the host. The controller sends its questions as [`Query`]
+//! values.
 //!
-//! Paths and parts of files are compared with their recorded state. Only a module can inspect other resources, such as services and
-//! databases, so their task is planned again (`replay`), and the differences that already existed when the run ended are ignored.
+//! Paths and parts of files are compared with their recorded state. Only a module can inspect other
+//! resources, such as services and databases, so their task is planned again (`replay`), and the
+//! differences that already existed when the run ended are ignored.
 
 mod compare;
 mod conflicts;
@@ -33,7 +36,10 @@ pub use model::{Commit, TaskSummary};
 pub use parts::{Part, PartKind};
 pub use policy::declares_nothing;
 pub use prune::{Orphan, Retention};
-pub use queries::{DeclaredAccounts, Inspection, KeptResource, Query, RunReport, Summary, is_query, needs_full_agent};
+pub use queries::{
+    DeclaredAccounts, Inspection, KeptResource, Query, RunReport, Summary, is_query,
+    needs_full_agent,
+};
 pub use replay::RunModule;
 pub use run_log::RunLog;
 pub use secret_names::TaskSecrets;

@@ -68,15 +68,24 @@ pub trait Blobs: Send {
     /// not have it.
     fn fetch(&mut self, hash: &str) -> Result<LargeContent, ModuleError>;
 
-    /// Fetches the content with this digest if it has at most `most` bytes; otherwise the inner error is its size.
-    fn fetch_at_most(&mut self, hash: &str, most: u64) -> Result<Result<LargeContent, u64>, ModuleError> {
+    /// Fetches the content with this digest if it has at most `most` bytes; otherwise the inner
+    /// error is its size.
+    fn fetch_at_most(
+        &mut self,
+        hash: &str,
+        most: u64,
+    ) -> Result<Result<LargeContent, u64>, ModuleError> {
         let content = self.fetch(hash)?;
         let size = content.len() as u64;
         Ok(if size > most { Err(size) } else { Ok(content) })
     }
 
     /// Streams the content into a writer as it arrives. The inner error is the writer's.
-    fn fetch_into(&mut self, hash: &str, into: &mut dyn std::io::Write) -> Result<std::io::Result<()>, ModuleError> {
+    fn fetch_into(
+        &mut self,
+        hash: &str,
+        into: &mut dyn std::io::Write,
+    ) -> Result<std::io::Result<()>, ModuleError> {
         Ok(into.write_all(&self.fetch(hash)?))
     }
 
@@ -95,7 +104,8 @@ pub trait Blobs: Send {
         Vec::new()
     }
 
-    /// Asks the controller whether a restricted request may make these changes, and waits for the answer.
+    /// Asks the controller whether a restricted request may make these changes, and waits for the
+    /// answer.
     fn request_approval(&mut self, _request: u64, _changes: Vec<Change>) -> bool {
         false
     }
@@ -224,7 +234,9 @@ impl Host {
             answers: Vec::new(),
             children: Arc::default(),
             blobs,
-            http: |_| Err(clients::http::Trouble::Request("this agent has no client for HTTP".to_owned())),
+            http: |_| {
+                Err(clients::http::Trouble::Request("this agent has no client for HTTP".to_owned()))
+            },
         }
     }
 
@@ -259,7 +271,8 @@ impl Host {
         }
     }
 
-    /// Begins a dry run with the current environment and the timeout `time`, to check what the same module would still change.
+    /// Begins a dry run with the current environment and the timeout `time`, to check what the same
+    /// module would still change.
     pub fn look_again(&mut self, time: Duration) {
         let environment = std::mem::take(&mut self.environment);
         self.begin(false, environment);
@@ -271,7 +284,8 @@ impl Host {
         self.overlay = Overlay::default();
     }
 
-    /// Removes and returns the overlay, so that a task can run for real in the middle of a plan; `go_on_with_plan` restores it.
+    /// Removes and returns the overlay, so that a task can run for real in the middle of a plan;
+    /// `go_on_with_plan` restores it.
     pub fn set_plan_aside(&mut self) -> Overlay {
         self.forget_searches();
         std::mem::take(&mut self.overlay)
@@ -289,7 +303,8 @@ impl Host {
         self.looks_only = true;
     }
 
-    /// Marks the current module run as a drift check replayed from the ledger, in which content named by hash is not available.
+    /// Marks the current module run as a drift check replayed from the ledger, in which content
+    /// named by hash is not available.
     pub fn remember(&mut self) {
         self.remembers = true;
     }
@@ -299,13 +314,14 @@ impl Host {
         self.remembers
     }
 
-    /// Returns true if this is a plan in which earlier tasks, on this host or possibly another, may yet prevent a failure of the current
-    /// one.
+    /// Returns true if this is a plan in which earlier tasks, on this host or possibly another, may
+    /// yet prevent a failure of the current one.
     pub(crate) fn may_be_helped(&self) -> bool {
         !self.live && !self.remembers && (self.is_awaited || self.overlay.is_begun)
     }
 
-    /// Records a warning for the user, unless it is a duplicate. It is reported even if the module fails.
+    /// Records a warning for the user, unless it is a duplicate. It is reported even if the module
+    /// fails.
     pub fn warn(&mut self, text: String) {
         if !self.warnings.contains(&text) {
             self.warnings.push(text);
@@ -317,7 +333,8 @@ impl Host {
         std::mem::take(&mut self.warnings)
     }
 
-    /// Sets the timeout of the current module run. Once it expires, the run's programs are killed and it fails at its next step.
+    /// Sets the timeout of the current module run. Once it expires, the run's programs are killed
+    /// and it fails at its next step.
     pub fn limit(&mut self, time: Duration) {
         self.deadline = Instant::now().checked_add(time);
     }
@@ -363,20 +380,29 @@ impl Host {
         self.blobs.fetch(hash)
     }
 
-    /// Announces that the module iterates over `listing`, of which `left` remains, so that later entries' content is prefetched with each
-    /// fetch.
+    /// Announces that the module iterates over `listing`, of which `left` remains, so that later
+    /// entries' content is prefetched with each fetch.
     pub fn read_along(&mut self, listing: &Listing, left: usize) {
         self.blobs.read_along(Some((listing, left)));
     }
 
-    /// Fetches the content with this digest if it has at most `most` bytes; otherwise the inner error is its size.
-    pub(crate) fn content_at_most(&mut self, hash: &str, most: u64) -> Result<Result<LargeContent, u64>, ModuleError> {
+    /// Fetches the content with this digest if it has at most `most` bytes; otherwise the inner
+    /// error is its size.
+    pub(crate) fn content_at_most(
+        &mut self,
+        hash: &str,
+        most: u64,
+    ) -> Result<Result<LargeContent, u64>, ModuleError> {
         self.blobs.fetch_at_most(hash, most)
     }
 
     /// Streams the content with this digest into a writer. Used for content that is too large to
     /// hold in a plan. The inner error is the writer's.
-    pub(crate) fn content_into(&mut self, hash: &str, into: &mut dyn std::io::Write) -> Result<std::io::Result<()>, ModuleError> {
+    pub(crate) fn content_into(
+        &mut self,
+        hash: &str,
+        into: &mut dyn std::io::Write,
+    ) -> Result<std::io::Result<()>, ModuleError> {
         self.blobs.fetch_into(hash, into)
     }
 
@@ -390,7 +416,8 @@ impl Host {
         &mut self.overlay
     }
 
-    /// Serialises the overlay for another user's agent on the same host. The overlay itself is kept.
+    /// Serialises the overlay for another user's agent on the same host. The overlay itself is
+    /// kept.
     pub fn take_overlay(&mut self) -> Vec<u8> {
         // Serialising derived types to memory cannot fail. If it did, the reader would reject the
         // empty result.

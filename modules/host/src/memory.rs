@@ -56,7 +56,10 @@ mod tests {
         *memory.of::<u8>() += 1;
         memory.set("text".to_owned());
         memory.get_mut::<String>().expect("there").push('s');
-        assert_eq!((memory.get::<u8>(), memory.get::<String>().map(String::as_str)), (Some(&1), Some("texts")));
+        assert_eq!(
+            (memory.get::<u8>(), memory.get::<String>().map(String::as_str)),
+            (Some(&1), Some("texts"))
+        );
         assert_eq!((memory.take::<u8>(), memory.take::<u8>()), (Some(1), None));
         memory.clear();
         assert_eq!(memory.get::<String>(), None);

@@ -128,7 +128,9 @@ pub(crate) enum OverlayEntry<'a> {
 impl Overlay {
     /// Deserialises the output of [`crate::Host::take_overlay`].
     pub fn parse(bytes: &[u8]) -> Result<Overlay, ModuleError> {
-        rmp_serde::from_slice(bytes).map_err(|e| ModuleError::failed(format!("cannot read the plan's memory of this host: {e}")))
+        rmp_serde::from_slice(bytes).map_err(|e| {
+            ModuleError::failed(format!("cannot read the plan's memory of this host: {e}"))
+        })
     }
 
     /// Returns the predicted state of a resource.
@@ -137,7 +139,10 @@ impl Overlay {
     }
     /// Returns the name and predicted state of every resource of a kind.
     pub fn states_of<'a>(&'a self, kind: &'a str) -> impl Iterator<Item = (&'a str, &'a Value)> {
-        let all = self.states.range((kind.to_string(), String::new())..).take_while(move |((k, _), _)| k == kind);
+        let all = self
+            .states
+            .range((kind.to_string(), String::new())..)
+            .take_while(move |((k, _), _)| k == kind);
         all.map(|((_, name), state)| (name.as_str(), state))
     }
     /// Stores the predicted state of a resource.
@@ -145,18 +150,20 @@ impl Overlay {
         self.states.insert((kind.to_string(), name.to_string()), state);
     }
 
-    /// Records a planned action whose effects are not fully known, such as a command or a package install. `what` names it in messages.
+    /// Records a planned action whose effects are not fully known, such as a command or a package
+    /// install. `what` names it in messages.
     pub fn add_maker(&mut self, what: impl Into<String>, makes: PossibleEffects) {
         self.makers.push(Maker { what: what.into(), makes, command: None });
     }
 
-    /// Records a planned command as `add_maker` does. `command` is its line, followed by its working directory if it has one.
+    /// Records a planned command as `add_maker` does. `command` is its line, followed by its
+    /// working directory if it has one.
     pub(crate) fn add_command(&mut self, what: String, command: String, makes: PossibleEffects) {
         self.makers.push(Maker { what, makes, command: Some(command) });
     }
 
-    /// Merges in the effects of a task that may or may not run, as uncertain. `after` and `changes` are the overlay and the changes if it
-    /// runs; `what` names it in messages.
+    /// Merges in the effects of a task that may or may not run, as uncertain. `after` and `changes`
+    /// are the overlay and the changes if it runs; `what` names it in messages.
     pub fn may_become(&mut self, after: Overlay, changes: &[Change], what: &str) {
         for maker in after.makers.into_iter().skip(self.makers.len()) {
             self.makers.push(Maker { what: what.to_owned(), ..maker });
@@ -166,9 +173,13 @@ impl Overlay {
         }
         for change in changes {
             match change.kind.as_str() {
-                "file" | "directory" | "link" => drop(self.open.insert(change.name.clone().into(), what.to_owned())),
+                "file" | "directory" | "link" => {
+                    drop(self.open.insert(change.name.clone().into(), what.to_owned()))
+                }
                 PACKAGE_LISTS => self.set_state(PACKAGE_LISTS, &change.name, Value::Bool(true)),
-                "user" | "group" => self.add_maker(what, PossibleEffects::Account(change.name.clone())),
+                "user" | "group" => {
+                    self.add_maker(what, PossibleEffects::Account(change.name.clone()))
+                }
                 "unit" => self.may_change_unit(change, what),
                 "command" => self.may_stop_units(&change.name, what),
                 // Its maker was already added above.
@@ -178,8 +189,8 @@ impl Overlay {
         }
     }
 
-    /// Returns the description of an earlier planned action that may create `thing`, which the host lacks. `None` means it will still be
-    /// missing.
+    /// Returns the description of an earlier planned action that may create `thing`, which the host
+    /// lacks. `None` means it will still be missing.
     pub fn maker_of(&self, thing: HostObject<'_>) -> Option<&str> {
         let before = match thing {
             HostObject::Path(path) => self.makers_before(path),
@@ -194,7 +205,8 @@ impl Overlay {
         path.ancestors().filter_map(|at| self.certain.get(at)).max().copied().unwrap_or_default()
     }
 
-    /// Returns true if the plan installs a package, which may create services and accounts of any name.
+    /// Returns true if the plan installs a package, which may create services and accounts of any
+    /// name.
     pub fn installs_packages(&self) -> bool {
         self.makers.iter().any(|maker| matches!(maker.makes, PossibleEffects::Package(_)))
     }
@@ -210,26 +222,36 @@ impl Overlay {
         likeliest_package(&self.makers, &Question::of(thing)).map(|maker| maker.what.as_str())
     }
 
-    /// Returns the description of a planned action that may create `thing`, skipping the first `before` actions. Prefers one with known
-    /// effects to an arbitrary command.
+    /// Returns the description of a planned action that may create `thing`, skipping the first
+    /// `before` actions. Prefers one with known effects to an arbitrary command.
     fn maker_since(&self, before: usize, thing: HostObject<'_>) -> Option<&str> {
         let question = Question::of(thing);
         let mut makers = self.makers.get(before..).unwrap_or_default().iter().filter(|maker| {
-            let started =
-                self.heeds_starts && matches!((&maker.makes, thing), (PossibleEffects::Started, HostObject::Path(_) | HostObject::Other));
+            let started = self.heeds_starts
+                && matches!(
+                    (&maker.makes, thing),
+                    (PossibleEffects::Started, HostObject::Path(_) | HostObject::Other)
+                );
             started || maker.makes.may_make(&question)
         });
         let first = makers.next()?;
         // An action known to create such objects is a better explanation than an arbitrary command.
-        let telling = std::iter::once(first).chain(makers).find(|maker| !matches!(maker.makes, PossibleEffects::Anything)).unwrap_or(first);
-        let likeliest = || likeliest_package(self.makers.get(before..).unwrap_or_default(), &question);
+        let telling = std::iter::once(first)
+            .chain(makers)
+            .find(|maker| !matches!(maker.makes, PossibleEffects::Anything))
+            .unwrap_or(first);
+        let likeliest =
+            || likeliest_package(self.makers.get(before..).unwrap_or_default(), &question);
         let is_package = matches!(telling.makes, PossibleEffects::Package(_));
         Some(&if is_package { likeliest().unwrap_or(telling) } else { telling }.what)
     }
 
     /// Returns the descriptions of the earlier planned commands that may have any effect.
     pub(crate) fn programs(&self) -> impl Iterator<Item = &str> {
-        self.makers.iter().filter(|maker| matches!(maker.makes, PossibleEffects::Anything)).map(|maker| maker.what.as_str())
+        self.makers
+            .iter()
+            .filter(|maker| matches!(maker.makes, PossibleEffects::Anything))
+            .map(|maker| maker.what.as_str())
     }
 
     /// Returns the description of an earlier planned action that may create an object that a task
@@ -247,28 +269,38 @@ impl Overlay {
         self.makers.iter().any(|maker| matches!(maker.makes, PossibleEffects::Started))
     }
 
-    /// Marks the directories that the plan has created since the snapshot `certain` as only presumed to be new and empty.
+    /// Marks the directories that the plan has created since the snapshot `certain` as only
+    /// presumed to be new and empty.
     pub(crate) fn presume_since(&mut self, certain: &BTreeMap<PathBuf, usize>) {
-        let is_new = |path: &&PathBuf| !certain.contains_key(*path) && matches!(self.nodes.get(*path), Some(Some(_)));
+        let is_new = |path: &&PathBuf| {
+            !certain.contains_key(*path) && matches!(self.nodes.get(*path), Some(Some(_)))
+        };
         self.presumed.extend(self.certain.keys().filter(is_new).cloned());
     }
 
     /// Returns true if the plan has not changed anything yet, so that later tasks will find the
     /// host in its current state.
     pub(crate) fn is_pristine(&self) -> bool {
-        self.nodes.is_empty() && self.states.is_empty() && self.open.is_empty() && self.makers.is_empty()
+        self.nodes.is_empty()
+            && self.states.is_empty()
+            && self.open.is_empty()
+            && self.makers.is_empty()
     }
 
     /// Returns true if a user that the host lacks may exist at this point, because the plan creates
     /// it or an earlier action may have.
     pub fn may_have_user(&self, name: &str) -> bool {
-        self.state("user", name).is_some_and(|state| !is_absent(state)) || self.provider_of(HostObject::User(name)).is_some()
+        self.state("user", name).is_some_and(|state| !is_absent(state))
+            || self.provider_of(HostObject::User(name)).is_some()
     }
 
     /// Returns true if the plan may change SSH login access or the SSH port, through keys, the sshd
     /// configuration, or a command with unknown effects.
     pub fn may_change_logins(&self) -> bool {
-        let decides = |path: &PathBuf| path.starts_with("/etc/ssh") || path.iter().any(|name| name == ".ssh" || name == "ssh.socket.d");
+        let decides = |path: &PathBuf| {
+            path.starts_with("/etc/ssh")
+                || path.iter().any(|name| name == ".ssh" || name == "ssh.socket.d")
+        };
         self.nodes.keys().any(decides) || self.programs().next().is_some()
     }
 
@@ -279,7 +311,9 @@ impl Overlay {
 
     /// Returns the users that this plan creates or changes, with their home directories.
     pub(crate) fn homes(&self) -> Vec<(String, String)> {
-        self.states_of("user").filter_map(|(name, _)| Some((name.to_string(), self.home_of(name)?.to_string()))).collect()
+        self.states_of("user")
+            .filter_map(|(name, _)| Some((name.to_string(), self.home_of(name)?.to_string())))
+            .collect()
     }
 
     /// Looks up a resolved path in the overlay.
@@ -308,20 +342,27 @@ impl Overlay {
         match node.kind {
             NodeKind::Kept => {}
             NodeKind::Directory => drop(self.certain.insert(path.clone(), self.makers.len())),
-            NodeKind::File(_) | NodeKind::Sent { .. } | NodeKind::Link(_) => drop(self.open.remove(&path)),
+            NodeKind::File(_) | NodeKind::Sent { .. } | NodeKind::Link(_) => {
+                drop(self.open.remove(&path))
+            }
         }
         self.nodes.insert(path, Some(node));
     }
 
-    /// Records new attributes (mode, owner, times) for a path. Unlike `put`, leaves its content as uncertain as it was.
+    /// Records new attributes (mode, owner, times) for a path. Unlike `put`, leaves its content as
+    /// uncertain as it was.
     pub(crate) fn dress(&mut self, path: PathBuf, node: Node) {
         self.nodes.insert(path, Some(node));
     }
 
     /// Records that the plan removes a path and everything below it.
     pub(crate) fn remove(&mut self, path: &Path) {
-        let below: Vec<PathBuf> =
-            self.nodes.range(path.to_path_buf()..).map(|(p, _)| p.clone()).take_while(|p| p.starts_with(path)).collect();
+        let below: Vec<PathBuf> = self
+            .nodes
+            .range(path.to_path_buf()..)
+            .map(|(p, _)| p.clone())
+            .take_while(|p| p.starts_with(path))
+            .collect();
         for path in below {
             self.nodes.remove(&path);
         }
@@ -333,9 +374,17 @@ impl Overlay {
 
     /// Returns a directory's entry names: the real ones in `system`, with the plan's additions and
     /// removals applied.
-    pub(crate) fn names_in(&self, directory: &Path, system: impl IntoIterator<Item = OsString>) -> BTreeSet<OsString> {
+    pub(crate) fn names_in(
+        &self,
+        directory: &Path,
+        system: impl IntoIterator<Item = OsString>,
+    ) -> BTreeSet<OsString> {
         let mut names: BTreeSet<OsString> = system.into_iter().collect();
-        for (path, node) in self.nodes.range(directory.to_path_buf()..).take_while(|(p, _)| p.starts_with(directory)) {
+        for (path, node) in self
+            .nodes
+            .range(directory.to_path_buf()..)
+            .take_while(|(p, _)| p.starts_with(directory))
+        {
             if path.parent() != Some(directory) {
                 continue;
             }
@@ -387,7 +436,9 @@ mod tests {
         overlay.remove(&name.join("x"));
         let read = Overlay::parse(&rmp_serde::to_vec_named(&overlay).unwrap()).unwrap();
         assert_eq!((read.nodes.len(), &read.certain), (3, &overlay.certain));
-        assert!(matches!(read.say(name), OverlayEntry::There(Node { kind: NodeKind::Link(target), .. }) if target == name));
+        assert!(
+            matches!(read.say(name), OverlayEntry::There(Node { kind: NodeKind::Link(target), .. }) if target == name)
+        );
     }
 
     fn maker_of(overlay: &Overlay, path: &str) -> Option<String> {
@@ -406,7 +457,11 @@ mod tests {
         overlay.put("/a".into(), node(NodeKind::Directory));
         assert_eq!(maker_of(&overlay, "/a/b"), None);
         overlay.add_maker("fill a", PossibleEffects::Anything);
-        assert_eq!(maker_of(&overlay, "/a/b").as_deref(), Some("fill a"), "what came before the directory was made anew is over");
+        assert_eq!(
+            maker_of(&overlay, "/a/b").as_deref(),
+            Some("fill a"),
+            "what came before the directory was made anew is over"
+        );
     }
 
     #[test]

@@ -13,7 +13,10 @@ impl Host {
     /// Records in a plan that an action requires root. `action` returns a phrase that completes
     /// "cannot …".
     pub(crate) fn needs_root(&mut self, action: impl FnOnce() -> String) {
-        if !self.live && !rustix::process::geteuid().is_root() && self.current.get::<Forbidden>().is_none() {
+        if !self.live
+            && !rustix::process::geteuid().is_root()
+            && self.current.get::<Forbidden>().is_none()
+        {
             self.current.set(Forbidden(action()));
         }
     }
@@ -28,7 +31,13 @@ impl Host {
             return self.needs_root(|| format!("change the unit {unit}"));
         }
         let process = std::process::id().to_string();
-        let check = Command::new(["pkcheck", "--action-id", "org.freedesktop.systemd1.manage-units", "--process", &process]);
+        let check = Command::new([
+            "pkcheck",
+            "--action-id",
+            "org.freedesktop.systemd1.manage-units",
+            "--process",
+            &process,
+        ]);
         // Only warn: a rule may allow this specific unit, and only root can query polkit about
         // that.
         if !self.query_once(&check).is_ok_and(|output| output.success()) {
@@ -36,7 +45,8 @@ impl Host {
         }
     }
 
-    /// Returns the failure that the apply of the current module run would have because it does not run as root.
+    /// Returns the failure that the apply of the current module run would have because it does not
+    /// run as root.
     pub fn take_missing_privilege(&mut self) -> Option<Failure> {
         let Forbidden(action) = self.current.take::<Forbidden>()?;
         Some(Failure::new(format!("cannot {action}: that needs root")).hint(HINT))

@@ -33,7 +33,8 @@ impl Early {
         (self.request, self.told, self.has_told) = (None, 0, false);
     }
 
-    /// Sends a batch of changes to the callback ahead of the response, if one is set and the request allows it.
+    /// Sends a batch of changes to the callback ahead of the response, if one is set and the
+    /// request allows it.
     fn tell(&mut self, changes: Vec<Change>) {
         if let (Some(outlet), Some(id)) = (&mut self.outlet, self.request) {
             let count = changes.len();
@@ -45,7 +46,8 @@ impl Early {
 }
 
 impl Host {
-    /// Ends a module run and returns the changes recorded since `begin`, except those that were streamed already.
+    /// Ends a module run and returns the changes recorded since `begin`, except those that were
+    /// streamed already.
     pub fn finish(&mut self) -> Vec<Change> {
         if self.early.has_told {
             // Some streamed changes may have been discarded since.
@@ -56,19 +58,26 @@ impl Host {
 
     /// Sets the callback that receives batches of changes before a module run ends. Its arguments
     /// are the request ID, the number of earlier changes that are still valid, and the batch.
-    pub fn tell_changes_early(&mut self, outlet: impl FnMut(u64, usize, Vec<Change>) + Send + 'static) {
+    pub fn tell_changes_early(
+        &mut self,
+        outlet: impl FnMut(u64, usize, Vec<Change>) + Send + 'static,
+    ) {
         self.early.outlet = Some(Box::new(outlet));
     }
 
-    /// Allows the changes of the current module run to be streamed before its response, under this request id.
+    /// Allows the changes of the current module run to be streamed before its response, under this
+    /// request id.
     pub fn may_tell_early(&mut self, request: u64) {
         self.early.request = Some(request);
     }
 
-    /// Streams the recorded changes and frees them if there are at least `STREAM_THRESHOLD` and streaming is allowed. For modules that do not read
-    /// their changes again.
+    /// Streams the recorded changes and frees them if there are at least `STREAM_THRESHOLD` and
+    /// streaming is allowed. For modules that do not read their changes again.
     pub fn tell_many(&mut self) {
-        if self.changes.len() >= STREAM_THRESHOLD && self.early.request.is_some() && self.early.outlet.is_some() {
+        if self.changes.len() >= STREAM_THRESHOLD
+            && self.early.request.is_some()
+            && self.early.outlet.is_some()
+        {
             let changes = std::mem::take(&mut self.changes);
             self.early.tell(changes);
         }
@@ -114,10 +123,19 @@ impl Host {
     pub fn declare(&mut self, kind: &str, name: impl Into<String>, absent: bool) {
         let name = name.into();
         self.track_declared(kind, &name, absent);
-        self.note(Resource { kind: kind.to_owned(), name, absent, made: false, whole: false, mark: None, secret: false });
+        self.note(Resource {
+            kind: kind.to_owned(),
+            name,
+            absent,
+            made: false,
+            whole: false,
+            mark: None,
+            secret: false,
+        });
     }
 
-    /// Adds a resource to those that the task manages, merging it with an earlier entry of the same kind and name.
+    /// Adds a resource to those that the task manages, merging it with an earlier entry of the same
+    /// kind and name.
     pub(crate) fn note(&mut self, mut resource: Resource) {
         if self.is_uncounted {
             return;
@@ -128,7 +146,9 @@ impl Host {
         }
         let hash = self.noted.hasher().hash_one((&resource.kind, &resource.name));
         let found = match self.noted.get(&hash) {
-            Some(at) if self.declared.get(*at).is_some_and(|known| known.is(&resource)) => Some(*at),
+            Some(at) if self.declared.get(*at).is_some_and(|known| known.is(&resource)) => {
+                Some(*at)
+            }
             // Hash collision.
             Some(_) => self.declared.iter().position(|known| known.is(&resource)),
             None => None,
@@ -146,8 +166,8 @@ impl Host {
         }
     }
 
-    /// Writes the task's journal entry and pending handlers to disk before its first change, so that they survive an interrupted run.
-    /// Writes nothing in a plan.
+    /// Writes the task's journal entry and pending handlers to disk before its first change, so
+    /// that they survive an interrupted run. Writes nothing in a plan.
     pub(crate) fn expect_change(&mut self) {
         if self.live
             && let Some(beginning) = self.beginning.take()
@@ -156,15 +176,16 @@ impl Host {
         }
         let owes = std::mem::take(&mut self.owes);
         if self.live && !owes.is_empty() {
-            let written = crate::state_files::pending_handlers::place().map(|file| crate::state_files::pending_handlers::add(&file, &owes));
+            let written = crate::state_files::pending_handlers::place()
+                .map(|file| crate::state_files::pending_handlers::add(&file, &owes));
             if let Some(Err(why)) = written {
                 self.warn(format!("should this run break off, the next one will not know that handlers are to run: {why}"));
             }
         }
     }
 
-    /// Records a change that is about to be made. If the reviewed plan does not permit it, every later attempt of the module run to change
-    /// the system fails.
+    /// Records a change that is about to be made. If the reviewed plan does not permit it, every
+    /// later attempt of the module run to change the system fails.
     pub fn record(&mut self, change: Change) {
         if self.approve([&change]).is_ok() {
             self.track_external_path_change(&change);
@@ -199,7 +220,10 @@ impl Host {
             self.note(resource);
         }
         if !self.live && change.starts() {
-            self.overlay.add_maker(format!("the {} {}", change.kind, change.name), PossibleEffects::Started);
+            self.overlay.add_maker(
+                format!("the {} {}", change.kind, change.name),
+                PossibleEffects::Started,
+            );
         }
         self.changes.push(change);
     }
@@ -212,8 +236,8 @@ impl Host {
         }
     }
 
-    /// In a plan, marks a time attribute that the recorded changes set to the current time as unknown. Its old value is unknown too, because
-    /// ordinary use of a file changes it.
+    /// In a plan, marks a time attribute that the recorded changes set to the current time as
+    /// unknown. Its old value is unknown too, because ordinary use of a file changes it.
     pub fn leave_time_open(&mut self, name: &str) {
         let fields = self.changes.iter_mut().flat_map(|change| &mut change.fields);
         for field in fields.filter(|field| !self.live && field.name == name) {
@@ -224,8 +248,8 @@ impl Host {
         }
     }
 
-    /// Redacts the `content` field of all changes from the index `from` on, showing `what` instead. For content that is secret or differs
-    /// each time it is generated.
+    /// Redacts the `content` field of all changes from the index `from` on, showing `what` instead.
+    /// For content that is secret or differs each time it is generated.
     pub fn veil(&mut self, from: usize, what: &str) {
         self.changes.iter_mut().skip(from).for_each(|change| *change = veiled(change, what));
     }
@@ -235,7 +259,10 @@ impl Host {
 pub(crate) fn veiled(change: &Change, placeholder: &str) -> Change {
     let mut change = change.clone();
     for field in change.fields.iter_mut().filter(|field| field.name == "content") {
-        if !matches!(field.before, protocol::value::Value::Null | protocol::value::Value::Unknown(_)) {
+        if !matches!(
+            field.before,
+            protocol::value::Value::Null | protocol::value::Value::Unknown(_)
+        ) {
             field.before = protocol::value::Value::str("(as it is)");
         }
         field.after = protocol::value::Value::str(placeholder);

@@ -33,7 +33,12 @@ impl Host {
     /// to continue.
     pub fn into_memory(mut self) -> HostMemory {
         let overlay = self.take_overlay();
-        HostMemory { overlay, secret_files: self.secret_files.take(), hides_all: self.hides_all, guarded_run: access::kept_run() }
+        HostMemory {
+            overlay,
+            secret_files: self.secret_files.take(),
+            hides_all: self.hides_all,
+            guarded_run: access::kept_run(),
+        }
     }
 
     /// Restores the overlay, the secret files and the rollback on connection loss from the state
@@ -45,21 +50,34 @@ impl Host {
         let HostMemory { overlay, secret_files, hides_all, guarded_run } = memory;
         guarded_run.as_deref().into_iter().for_each(access::stand_by);
         (self.secret_files, self.hides_all) = (secret_files, hides_all);
-        self.put_overlay(&overlay).map_err(|_| io::Error::other("the plan's memory of this host cannot be read"))
+        self.put_overlay(&overlay)
+            .map_err(|_| io::Error::other("the plan's memory of this host cannot be read"))
     }
 }
 
 /// Replaces this process with `program`, passing `args` and one more argument: the file descriptor
 /// from which [`inherited`] reads `state`. The program is saved as `name` next to the running
 /// executable, for later runs. Returns only if it cannot be started.
-pub fn replace_with(name: &str, program: &[u8], args: &[&str], state: &impl Serialize) -> io::Error {
+pub fn replace_with(
+    name: &str,
+    program: &[u8],
+    args: &[&str],
+    state: &impl Serialize,
+) -> io::Error {
     let replace = || -> io::Result<Infallible> {
         // Keep the state in memory, because it may contain secrets.
         let state = in_memory(&rmp_serde::to_vec_named(state).map_err(io::Error::other)?)?;
         fcntl_setfd(&state, FdFlags::empty())?;
         // Use the command line, because `/proc` may not be mounted.
-        let path = PathBuf::from(std::env::args_os().next().unwrap_or_default()).with_file_name(name);
-        let exec = |file: &Path| std::process::Command::new(file).arg0(&path).args(args).arg(state.as_raw_fd().to_string()).exec();
+        let path =
+            PathBuf::from(std::env::args_os().next().unwrap_or_default()).with_file_name(name);
+        let exec = |file: &Path| {
+            std::process::Command::new(file)
+                .arg0(&path)
+                .args(args)
+                .arg(state.as_raw_fd().to_string())
+                .exec()
+        };
         let refused = install(&path, program).map_or_else(|error| error, |()| exec(&path));
         // Earlier tasks may have removed the directory, filled its disk, or mounted it `noexec`.
         let program = in_memory(program)?;
@@ -82,7 +100,10 @@ fn in_memory(bytes: &[u8]) -> io::Result<File> {
 fn install(path: &Path, program: &[u8]) -> io::Result<()> {
     let folder = path.parent().unwrap_or(Path::new("."));
     let found = folder.symlink_metadata()?;
-    if !found.is_dir() || found.uid() != rustix::process::geteuid().as_raw() || found.mode() & 0o077 != 0 {
+    if !found.is_dir()
+        || found.uid() != rustix::process::geteuid().as_raw()
+        || found.mode() & 0o077 != 0
+    {
         return Err(io::Error::other(format!("{} is not this user's alone", folder.display())));
     }
     // The agent's launch command removes files with this prefix that a killed process left behind.
@@ -99,7 +120,8 @@ fn install(path: &Path, program: &[u8]) -> io::Result<()> {
 /// `descriptor` is not an open file descriptor, or it does not contain the expected state.
 pub fn inherited<T: DeserializeOwned>(descriptor: &str) -> io::Result<T> {
     let number = descriptor.parse::<RawFd>().ok().filter(|number| *number > 2);
-    let number = number.ok_or_else(|| io::Error::other(format!("`{descriptor}` is no file descriptor")))?;
+    let number =
+        number.ok_or_else(|| io::Error::other(format!("`{descriptor}` is no file descriptor")))?;
     // SAFETY: the previous executable left the descriptor open for this one, which has not opened
     // anything yet, so it has no other owner.
     let mut file = unsafe { File::from_raw_fd(number) };
@@ -122,6 +144,9 @@ mod tests {
         std::os::unix::fs::symlink(&folder, &link).unwrap();
         assert!(install(&link.join("agent"), b"program").is_err() && !path.exists());
         install(&path, b"program").unwrap();
-        assert_eq!((std::fs::read(&path).unwrap(), path.metadata().unwrap().mode() & 0o777), (b"program".to_vec(), 0o700));
+        assert_eq!(
+            (std::fs::read(&path).unwrap(), path.metadata().unwrap().mode() & 0o777),
+            (b"program".to_vec(), 0o700)
+        );
     }
 }

@@ -1,10 +1,13 @@
-//! Restricts a module run to the changes that a user has reviewed. Every change is checked before it is made.
+//! Restricts a module run to the changes that a user has reviewed. Every change is checked before
+//! it is made.
 //!
-//! A change that matches the request's [`Review`] exactly is approved on the spot. The controller decides about any other one, because only
-//! it has the plan's diffs and allowances, and can ask the user. After a refusal, the module run can change nothing more.
+//! A change that matches the request's [`Review`] exactly is approved on the spot. The controller
+//! decides about any other one, because only it has the plan's diffs and allowances, and can ask
+//! the user. After a refusal, the module run can change nothing more.
 //!
-//! Most modules record a change and then make it. A module that starts to act before it has recorded anything is stopped and *rehearsed*:
-//! it runs as a plan, the changes of that plan are checked, and then it runs again.
+//! Most modules record a change and then make it. A module that starts to act before it has
+//! recorded anything is stopped and *rehearsed*: it runs as a plan, the changes of that plan are
+//! checked, and then it runs again.
 
 use crate::Host;
 use hmac::{Hmac, Mac};
@@ -27,7 +30,10 @@ pub fn fingerprint(key: &str, value: &Value) -> String {
     // HMAC accepts keys of any length.
     let Ok(mut mac) = Hmac::<Sha256>::new_from_slice(key.as_bytes()) else { return String::new() };
     mac.update(value.revealed().to_json().to_string().as_bytes());
-    mac.finalize().into_bytes()[..FINGERPRINT_BYTES].iter().map(|byte| format!("{byte:02x}")).collect()
+    mac.finalize().into_bytes()[..FINGERPRINT_BYTES]
+        .iter()
+        .map(|byte| format!("{byte:02x}"))
+        .collect()
 }
 
 /// The state of a restricted module run.
@@ -69,19 +75,27 @@ impl Restriction {
     /// Returns true if a change needs no decision from the controller.
     fn permits(&self, change: &Change) -> bool {
         let equals = |expected: &Option<String>, value: &Value| {
-            expected.as_ref().is_none_or(|expected| *expected == fingerprint(&self.review.key, value))
+            expected
+                .as_ref()
+                .is_none_or(|expected| *expected == fingerprint(&self.review.key, value))
         };
         let has_field = |reviewed: &ReviewedChange, field: &Field| {
-            reviewed
-                .fields
-                .iter()
-                .any(|own| own.name == field.name && equals(&own.before, &field.before) && equals(&own.after, &field.after))
+            reviewed.fields.iter().any(|own| {
+                own.name == field.name
+                    && equals(&own.before, &field.before)
+                    && equals(&own.after, &field.after)
+            })
         };
         let matches = |reviewed: &ReviewedChange| {
-            let action_matches = reviewed.action.map_or(change.action != Action::Delete, |action| action == change.action);
-            reviewed.kind == change.kind && action_matches && change.fields.iter().all(|field| has_field(reviewed, field))
+            let action_matches = reviewed
+                .action
+                .map_or(change.action != Action::Delete, |action| action == change.action);
+            reviewed.kind == change.kind
+                && action_matches
+                && change.fields.iter().all(|field| has_field(reviewed, field))
         };
-        self.review.named(&change.name).any(matches) || digest(change).is_some_and(|digest| self.approved.contains(&digest))
+        self.review.named(&change.name).any(matches)
+            || digest(change).is_some_and(|digest| self.approved.contains(&digest))
     }
 }
 
@@ -94,7 +108,8 @@ fn refusal() -> ModuleError {
 }
 
 impl Host {
-    /// Restricts the following module runs, which belong to `request`, to the changes in `review`. `None` lifts the restriction.
+    /// Restricts the following module runs, which belong to `request`, to the changes in `review`.
+    /// `None` lifts the restriction.
     pub fn restrict(&mut self, request: u64, review: Option<Review>) {
         self.restriction = review.map(|review| Restriction {
             request,
@@ -113,21 +128,29 @@ impl Host {
 
     /// Returns true if the current request is a probe that has tried to change something.
     pub fn is_refused_probe(&self) -> bool {
-        self.restriction.as_ref().is_some_and(|restriction| restriction.review.is_read_only && restriction.stage == Stage::Refused)
+        self.restriction.as_ref().is_some_and(|restriction| {
+            restriction.review.is_read_only && restriction.stage == Stage::Refused
+        })
     }
 
     /// Returns true if only the controller can approve a change.
     pub(crate) fn needs_approval(&self, change: &Change) -> bool {
-        self.live && self.restriction.as_ref().is_some_and(|restriction| !restriction.permits(change))
+        self.live
+            && self.restriction.as_ref().is_some_and(|restriction| !restriction.permits(change))
     }
 
     /// Checks changes that are about to be made.
     ///
     /// # Errors
     /// One of them was not reviewed, or an earlier change was refused.
-    pub(crate) fn approve<'c>(&mut self, changes: impl IntoIterator<Item = &'c Change>) -> Result<(), ModuleError> {
+    pub(crate) fn approve<'c>(
+        &mut self,
+        changes: impl IntoIterator<Item = &'c Change>,
+    ) -> Result<(), ModuleError> {
         self.require_not_refused()?;
-        let Some(restriction) = self.restriction.as_mut().filter(|_| self.live) else { return Ok(()) };
+        let Some(restriction) = self.restriction.as_mut().filter(|_| self.live) else {
+            return Ok(());
+        };
         let (mut unmatched, mut is_empty) = (Vec::new(), true);
         for change in changes {
             is_empty = false;
@@ -137,7 +160,10 @@ impl Host {
             }
         }
         let digests: Vec<blake3::Hash> = unmatched.iter().filter_map(digest).collect();
-        if !unmatched.is_empty() && (restriction.review.is_read_only || !self.blobs.request_approval(restriction.request, unmatched)) {
+        if !unmatched.is_empty()
+            && (restriction.review.is_read_only
+                || !self.blobs.request_approval(restriction.request, unmatched))
+        {
             restriction.stage = Stage::Refused;
             return Err(refusal());
         }
@@ -148,13 +174,23 @@ impl Host {
         Ok(())
     }
 
-    /// Must be called before anything that changes the system and is not checked by `approve` itself.
+    /// Must be called before anything that changes the system and is not checked by `approve`
+    /// itself.
     ///
     /// # Errors
-    /// A change was refused, or none has been approved yet. The module is rehearsed in the second case.
+    /// A change was refused, or none has been approved yet. The module is rehearsed in the second
+    /// case.
     pub(crate) fn require_approval(&mut self) -> Result<(), ModuleError> {
-        if let Some(restriction) = self.restriction.as_mut().filter(|restriction| self.live && restriction.stage == Stage::Unchecked) {
-            restriction.stage = if restriction.review.is_read_only { Stage::Refused } else { Stage::NeedsRehearsal };
+        if let Some(restriction) = self
+            .restriction
+            .as_mut()
+            .filter(|restriction| self.live && restriction.stage == Stage::Unchecked)
+        {
+            restriction.stage = if restriction.review.is_read_only {
+                Stage::Refused
+            } else {
+                Stage::NeedsRehearsal
+            };
         }
         self.require_not_refused()
     }
@@ -171,7 +207,8 @@ impl Host {
         self.restriction.as_ref().filter(|_| self.live).map(|restriction| restriction.stage)
     }
 
-    /// Runs `work` without checking its changes. Use it to undo a change that the same module run has just made.
+    /// Runs `work` without checking its changes. Use it to undo a change that the same module run
+    /// has just made.
     pub(crate) fn unrestricted<T>(&mut self, work: impl FnOnce(&mut Host) -> T) -> T {
         let restriction = self.restriction.take();
         let result = work(self);
@@ -191,7 +228,9 @@ impl Host {
     /// alias if only the alias was reviewed.
     pub(crate) fn note_alias(&mut self, alias: &str, target: &str) {
         let Some(restriction) = &mut self.restriction else { return };
-        if restriction.review.named(target).next().is_none() && restriction.review.named(alias).next().is_some() {
+        if restriction.review.named(target).next().is_none()
+            && restriction.review.named(alias).next().is_some()
+        {
             restriction.aliases.insert(target.to_owned(), alias.to_owned());
         }
     }
@@ -222,14 +261,16 @@ impl Host {
         module: &str,
         run: impl FnOnce(&mut Host) -> Result<Outcome, ModuleError>,
     ) -> Result<(), ModuleError> {
-        let (owes, declared, noted) = (std::mem::take(&mut self.owes), self.declared.clone(), self.noted.clone());
+        let (owes, declared, noted) =
+            (std::mem::take(&mut self.owes), self.declared.clone(), self.noted.clone());
         let (warnings, overlay) = (self.warnings.len(), std::mem::take(&mut self.overlay));
         let was_awaited = std::mem::replace(&mut self.is_awaited, false);
         self.live = false;
         let result = run(self);
         let mut changes = std::mem::take(&mut self.changes);
         self.live = true;
-        (self.owes, self.declared, self.noted, self.is_awaited) = (owes, declared, noted, was_awaited);
+        (self.owes, self.declared, self.noted, self.is_awaited) =
+            (owes, declared, noted, was_awaited);
         self.warnings.truncate(warnings);
         self.overlay = overlay;
         self.of_plan.clear();

@@ -41,39 +41,56 @@ const PATIENCE: Duration = Duration::from_secs(30);
 
 /// Returns the directory of the rollback timer `id`; `None` if there is no home directory.
 fn folder(id: &str) -> Option<PathBuf> {
-    let name: String = Sha256::digest(id).iter().take(8).map(|byte| format!("{byte:02x}")).collect();
+    let name: String =
+        Sha256::digest(id).iter().take(8).map(|byte| format!("{byte:02x}")).collect();
     Some(store::place("guards")?.join(name))
 }
 
 impl Host {
-    /// Checks that `revert_after` can roll back all of a task's changes. With `guard.again`, those of `command` and `shell` pass too, as
-    /// they are run again; other modules record only descriptions as commands.
+    /// Checks that `revert_after` can roll back all of a task's changes. With `guard.again`, those
+    /// of `command` and `shell` pass too, as they are run again; other modules record only
+    /// descriptions as commands.
     ///
     /// # Errors
     /// Names the first change that cannot be rolled back.
-    pub fn may_guard(&mut self, guard: &RollbackTimer, module: &str, changes: &[Change]) -> Result<(), ModuleError> {
+    pub fn may_guard(
+        &mut self,
+        guard: &RollbackTimer,
+        module: &str,
+        changes: &[Change],
+    ) -> Result<(), ModuleError> {
         let again = guard.again && matches!(module, "command" | "shell");
         let stays = changes.iter().find(|change| !before::is_known(change, again));
         let Some(Change { kind, name, .. }) = stays else { return Ok(()) };
-        let message = format!("`revert_after` cannot guard `{module}`: the {kind} {name} cannot be put back as it was");
+        let message = format!(
+            "`revert_after` cannot guard `{module}`: the {kind} {name} cannot be put back as it was"
+        );
         let hint = "it guards files, units, mounts, parameters of the kernel and firewalls: leave it out of this task";
         Err(Failure::new(message).hint(hint).into())
     }
 
-    /// Backs up what `changes` are about to replace, writes the rollback script, and starts the rollback timer.
+    /// Backs up what `changes` are about to replace, writes the rollback script, and starts the
+    /// rollback timer.
     ///
     /// # Errors
     /// The backup or the timer fails; the caller must then change nothing.
     pub fn arm(&mut self, guard: &RollbackTimer, changes: &[Change]) -> Result<(), ModuleError> {
         tracing::debug!(changes = changes.len(), "arming the rollback timer");
-        let folder = folder(&guard.id).ok_or_else(|| ModuleError::failed("`revert_after` has no home folder to keep anything in"))?;
+        let folder = folder(&guard.id).ok_or_else(|| {
+            ModuleError::failed("`revert_after` has no home folder to keep anything in")
+        })?;
         let refuse = |e: io::Error| {
-            ModuleError::failed(format!("`revert_after` cannot keep what is there in {}: {}", folder.display(), words_of(&e)))
+            ModuleError::failed(format!(
+                "`revert_after` cannot keep what is there in {}: {}",
+                folder.display(),
+                words_of(&e)
+            ))
         };
         DirBuilder::new().recursive(true).mode(0o700).create(&folder).map_err(refuse)?;
         let list = folder.join("puts.json");
-        let mut puts: Vec<Put> =
-            store::read(&list).map_err(|why| ModuleError::failed(format!("`revert_after` cannot keep what is there: {why}")))?;
+        let mut puts: Vec<Put> = store::read(&list).map_err(|why| {
+            ModuleError::failed(format!("`revert_after` cannot keep what is there: {why}"))
+        })?;
         for change in changes {
             self.keep(change, &folder, &mut puts)?;
         }
@@ -100,10 +117,13 @@ pub fn count_anew(guard: &RollbackTimer) {
     if former.is_empty() || former.contains(&token) {
         return;
     }
-    let counts = File::create(&token).is_ok() && start_countdown(&folder, &token, guard.seconds).is_ok();
+    let counts =
+        File::create(&token).is_ok() && start_countdown(&folder, &token, guard.seconds).is_ok();
     // If the first countdown has expired, or the new one cannot start, the first one stays in
     // effect.
-    if !counts || former.iter().filter(|token| fs::remove_file(token).is_ok()).count() < former.len() {
+    if !counts
+        || former.iter().filter(|token| fs::remove_file(token).is_ok()).count() < former.len()
+    {
         let _ = fs::remove_file(&token);
     }
 }
@@ -112,10 +132,15 @@ pub fn count_anew(guard: &RollbackTimer) {
 /// armed.
 fn armed_tokens(folder: &Path) -> Vec<PathBuf> {
     let paths = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
-    paths.filter(|path| path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("armed-"))).collect()
+    paths
+        .filter(|path| {
+            path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("armed-"))
+        })
+        .collect()
 }
 
-/// Starts a detached shell that runs the rollback script after `seconds`, unless `token` has been removed by then.
+/// Starts a detached shell that runs the rollback script after `seconds`, unless `token` has been
+/// removed by then.
 fn start_countdown(folder: &Path, token: &Path, seconds: u64) -> io::Result<()> {
     run_detached(&count_down_commands(folder, token, seconds))
 }
@@ -123,8 +148,11 @@ fn start_countdown(folder: &Path, token: &Path, seconds: u64) -> io::Result<()> 
 fn count_down_commands(folder: &Path, token: &Path, seconds: u64) -> String {
     let path = |path: &Path| quoted(&path.display().to_string());
     let (home, token) = (path(folder), path(token));
-    let mark = store::place(PUT_BACK).map(|mark| format!(": >{}; ", path(&mark))).unwrap_or_default();
-    format!("sleep {seconds}; mv {token} {home}/begun 2>/dev/null || exit 0; {mark}sh {home}/put-back >{home}/log 2>&1; : >{home}/over")
+    let mark =
+        store::place(PUT_BACK).map(|mark| format!(": >{}; ", path(&mark))).unwrap_or_default();
+    format!(
+        "sleep {seconds}; mv {token} {home}/begun 2>/dev/null || exit 0; {mark}sh {home}/put-back >{home}/log 2>&1; : >{home}/over"
+    )
 }
 
 /// Runs shell commands in a process that outlives the agent and its session.
@@ -143,7 +171,8 @@ fn run_detached(line: &str) -> io::Result<()> {
     let mut command = quiet("/bin/sh");
     command.args(["-c", line]);
     let alone = || rustix::process::setsid().map(drop).map_err(io::Error::from);
-    // SAFETY: between fork and exec only async-signal-safe calls are allowed: the closure makes one plain system call.
+    // SAFETY: between fork and exec only async-signal-safe calls are allowed: the closure makes one
+    // plain system call.
     unsafe {
         command.pre_exec(alone);
     }
@@ -153,15 +182,21 @@ fn run_detached(line: &str) -> io::Result<()> {
     Ok(())
 }
 
-/// Returns the state of the rollback timer `id`. `disarm` cancels the timer and keeps the changes, unless it has fired. Waits up to
-/// `PATIENCE` for a rollback in progress.
+/// Returns the state of the rollback timer `id`. `disarm` cancels the timer and keeps the changes,
+/// unless it has fired. Waits up to `PATIENCE` for a rollback in progress.
 pub fn look(id: &str, disarm: bool) -> RollbackState {
     tracing::debug!(id, disarm, "checking the rollback timer");
-    // Partial rollbacks come first, because they restore from the full one's copies, which cancelling removes.
-    let partial = evidence::Lockout::ALL.map(|lockout| timer_state(&lockout.rollback_id(id), disarm));
-    let restored = partial.into_iter().flat_map(|state| if let RollbackState::PutBack(names) = state { names } else { Vec::new() });
+    // Partial rollbacks come first, because they restore from the full one's copies, which
+    // cancelling removes.
+    let partial =
+        evidence::Lockout::ALL.map(|lockout| timer_state(&lockout.rollback_id(id), disarm));
+    let restored = partial.into_iter().flat_map(|state| {
+        if let RollbackState::PutBack(names) = state { names } else { Vec::new() }
+    });
     match (timer_state(id, disarm), restored.collect::<Vec<_>>()) {
-        (RollbackState::Disarmed, restored) if !restored.is_empty() => RollbackState::PutBack(restored),
+        (RollbackState::Disarmed, restored) if !restored.is_empty() => {
+            RollbackState::PutBack(restored)
+        }
         (state, _) => state,
     }
 }
@@ -204,14 +239,20 @@ fn restored_resources(folder: &Path) -> Vec<String> {
 /// Removes the backups of all rollback timers that are neither armed nor rolling back.
 pub fn clean_up() {
     // Only interrupted runs that may be resumed need the time of the last rollback.
-    if let Some(mark) = store::place(PUT_BACK).filter(|_| !crate::state_files::journal_files::any_broke_off()) {
+    if let Some(mark) =
+        store::place(PUT_BACK).filter(|_| !crate::state_files::journal_files::any_broke_off())
+    {
         let _ = fs::remove_file(mark);
     }
     let Some(all) = store::place("guards") else { return };
     for folder in fs::read_dir(&all).into_iter().flatten().flatten().map(|entry| entry.path()) {
-        let names = fs::read_dir(&folder).into_iter().flatten().flatten().map(|entry| entry.file_name());
+        let names =
+            fs::read_dir(&folder).into_iter().flatten().flatten().map(|entry| entry.file_name());
         let names: Vec<String> = names.map(|name| name.to_string_lossy().into_owned()).collect();
-        let busy = names.iter().any(|name| name.starts_with("armed-") || name == "begun" && !names.iter().any(|name| name == "over"));
+        let busy = names.iter().any(|name| {
+            name.starts_with("armed-")
+                || name == "begun" && !names.iter().any(|name| name == "over")
+        });
         if !busy {
             // Leftovers are removed after the next run.
             let _ = fs::remove_dir_all(&folder);
@@ -263,13 +304,17 @@ mod tests {
         bench.write("it's {folder}", "before\n");
         let (kept, mut puts) = (tempfile::tempdir().unwrap(), Vec::new());
         let command = format!("folder=again; echo ${{folder}} >{}", bench.path("said").display());
-        let file = Change::new(Action::Update, "file", bench.path("it's {folder}").display().to_string());
+        let file =
+            Change::new(Action::Update, "file", bench.path("it's {folder}").display().to_string());
         for change in [file, Change::new(Action::Run, "command", command)] {
             bench.host.keep(&change, kept.path(), &mut puts).unwrap();
         }
         bench.write("it's {folder}", "after\n");
         put_back(kept.path(), &puts);
-        assert_eq!(["it's {folder}", "said"].map(|name| fs::read_to_string(bench.path(name)).unwrap()), ["before\n", "again\n"]);
+        assert_eq!(
+            ["it's {folder}", "said"].map(|name| fs::read_to_string(bench.path(name)).unwrap()),
+            ["before\n", "again\n"]
+        );
     }
 
     #[test]
@@ -277,10 +322,21 @@ mod tests {
         let mut bench = TestHost::new();
         let guard = RollbackTimer { id: "x".into(), seconds: 9, again: false };
         let mut told = |module: &str, kind: &str, again| {
-            let changes = [Change::new(if kind == "command" { Action::Run } else { Action::Create }, kind, "nginx")];
-            bench.host.may_guard(&RollbackTimer { again, ..guard.clone() }, module, &changes).is_ok()
+            let changes = [Change::new(
+                if kind == "command" { Action::Run } else { Action::Create },
+                kind,
+                "nginx",
+            )];
+            bench
+                .host
+                .may_guard(&RollbackTimer { again, ..guard.clone() }, module, &changes)
+                .is_ok()
         };
         assert!(!told("apt", "package", false) && told("iptables", "rule", false));
-        assert!(!told("command", "command", false) && told("command", "command", true) && !told("docker_image", "command", true));
+        assert!(
+            !told("command", "command", false)
+                && told("command", "command", true)
+                && !told("docker_image", "command", true)
+        );
     }
 }

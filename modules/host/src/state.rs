@@ -1,4 +1,6 @@
 //! All state that is stored on a host: the ledger, locks and run journals.
 
 pub use crate::ledger::{journal, released as ledger_file};
-pub use crate::state_files::{applied_plans, leftovers, pending_handlers, private_folder, run_lock, store};
+pub use crate::state_files::{
+    applied_plans, leftovers, pending_handlers, private_folder, run_lock, store,
+};

@@ -69,9 +69,11 @@ impl TestHost {
     pub fn program(&mut self, name: &str, script: impl AsRef<[u8]>) {
         self.write(name, script);
         let path = self.path(name);
-        fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o755)).expect("allowed");
+        fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o755))
+            .expect("allowed");
         let folder = path.parent().expect("beneath the directory").display().to_string();
-        self.environment = vec![("PATH".to_string(), format!("{folder}:/usr/sbin:/usr/bin:/sbin:/bin"))];
+        self.environment =
+            vec![("PATH".to_string(), format!("{folder}:/usr/sbin:/usr/bin:/sbin:/bin"))];
     }
 
     /// Returns the content of a file in the temporary directory; `None` if it does not exist.
@@ -92,9 +94,15 @@ impl TestHost {
                     out.push(format!("{name}/ {mode:o}"));
                     walk(&entry, base, out);
                 } else if meta.is_symlink() {
-                    out.push(format!("{name} -> {}", fs::read_link(&entry).expect("a link").display()));
+                    out.push(format!(
+                        "{name} -> {}",
+                        fs::read_link(&entry).expect("a link").display()
+                    ));
                 } else {
-                    out.push(format!("{name} {mode:o} {}", String::from_utf8_lossy(&fs::read(&entry).unwrap_or_default())));
+                    out.push(format!(
+                        "{name} {mode:o} {}",
+                        String::from_utf8_lossy(&fs::read(&entry).unwrap_or_default())
+                    ));
                 }
             }
         }
@@ -116,7 +124,8 @@ pub struct Chance(pub u64);
 impl Chance {
     /// Returns a number below `most`.
     pub fn below(&mut self, most: usize) -> usize {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        self.0 =
+            self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (self.0 >> 33) as usize % most
     }
 
@@ -140,8 +149,10 @@ impl Server {
         use std::io::{BufRead, BufReader, Read, Write};
         let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
         let url = format!("http://{}", listener.local_addr().expect("bound"));
-        let answers: HashMap<String, (String, String)> =
-            answers.iter().map(|(path, status, body)| (path.to_string(), (status.to_string(), body.to_string()))).collect();
+        let answers: HashMap<String, (String, String)> = answers
+            .iter()
+            .map(|(path, status, body)| (path.to_string(), (status.to_string(), body.to_string())))
+            .collect();
         let seen = Arc::new(Mutex::new(Vec::new()));
         let record = Arc::clone(&seen);
         std::thread::spawn(move || {
@@ -150,7 +161,10 @@ impl Server {
                 let (mut head, mut length) = (String::new(), 0);
                 while let Ok(read) = reader.read_line(&mut head) {
                     let line = head[head.len() - read..].to_lowercase();
-                    length = line.strip_prefix("content-length:").and_then(|n| n.trim().parse().ok()).unwrap_or(length);
+                    length = line
+                        .strip_prefix("content-length:")
+                        .and_then(|n| n.trim().parse().ok())
+                        .unwrap_or(length);
                     if line.trim().is_empty() {
                         break;
                     }
@@ -158,9 +172,16 @@ impl Server {
                 let mut body = vec![0; length];
                 let _ = reader.read_exact(&mut body);
                 let path = head.split_whitespace().nth(1).unwrap_or_default().to_string();
-                record.lock().expect("no test panics inside").push(head + &String::from_utf8_lossy(&body));
-                let (status, body) = answers.get(&path).cloned().unwrap_or(("404 Not Found".into(), String::new()));
-                let answer = format!("HTTP/1.1 {status}\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{body}", body.len());
+                record
+                    .lock()
+                    .expect("no test panics inside")
+                    .push(head + &String::from_utf8_lossy(&body));
+                let (status, body) =
+                    answers.get(&path).cloned().unwrap_or(("404 Not Found".into(), String::new()));
+                let answer = format!(
+                    "HTTP/1.1 {status}\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{body}",
+                    body.len()
+                );
                 let _ = stream.write_all(answer.as_bytes());
             }
         });

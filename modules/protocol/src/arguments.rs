@@ -74,7 +74,8 @@ pub const fn page(text: &'static str) -> &'static str {
     if cfg!(feature = "agent") { "" } else { text.trim_ascii() }
 }
 
-/// Returns a default's source text for reference pages, or `None` in the agent build, which is kept small.
+/// Returns a default's source text for reference pages, or `None` in the agent build, which is kept
+/// small.
 pub const fn shown(default: Option<&'static str>) -> Option<&'static str> {
     if cfg!(feature = "agent") { None } else { default }
 }
@@ -124,12 +125,21 @@ pub trait FromValue: Sized {
 /// Finds an argument's value in `given`, under its name or an alias. `null` is treated as omitted.
 pub fn find<'a>(given: &'a Map, argument: &Argument) -> Option<(&'a str, &'a Value)> {
     // Tasks specify few arguments, so a linear scan is faster than hashing every declared name.
-    let named = |name: &&str| given.iter().find_map(|(key, value)| Some((key.as_str().filter(|key| key == name)?, value)));
-    std::iter::once(&argument.name).chain(argument.aliases).filter_map(named).find(|(_, value)| !matches!(value, Value::Null))
+    let named = |name: &&str| {
+        given.iter().find_map(|(key, value)| Some((key.as_str().filter(|key| key == name)?, value)))
+    };
+    std::iter::once(&argument.name)
+        .chain(argument.aliases)
+        .filter_map(named)
+        .find(|(_, value)| !matches!(value, Value::Null))
 }
 
 /// Rejects undeclared argument names, and suggests the closest declared one.
-pub fn refuse_unknown(module: &str, given: &Map, declared: &[Argument]) -> Result<(), ArgumentError> {
+pub fn refuse_unknown(
+    module: &str,
+    given: &Map,
+    declared: &[Argument],
+) -> Result<(), ArgumentError> {
     let names = || declared.iter().flat_map(|a| std::iter::once(&a.name).chain(a.aliases)).copied();
     for key in given.keys() {
         if !names().any(|name| key.as_str() == Some(name)) {
@@ -138,11 +148,21 @@ pub fn refuse_unknown(module: &str, given: &Map, declared: &[Argument]) -> Resul
             let hint = hint.or_else(|| {
                 Some(format!(
                     "it takes: {}",
-                    declared.iter().map(|a| a.name).filter(|name| !name.starts_with('_')).collect::<Vec<_>>().join(", ")
+                    declared
+                        .iter()
+                        .map(|a| a.name)
+                        .filter(|name| !name.starts_with('_'))
+                        .collect::<Vec<_>>()
+                        .join(", ")
                 ))
             });
             let familiar = Some(unsupported_parameters_message(module, given, declared));
-            return Err(ArgumentError { message: format!("`{module}` has no argument `{key}`"), argument: Some(key), hint, familiar });
+            return Err(ArgumentError {
+                message: format!("`{module}` has no argument `{key}`"),
+                argument: Some(key),
+                hint,
+                familiar,
+            });
         }
     }
     options::refuse_unknown(module, given, declared)
@@ -150,15 +170,23 @@ pub fn refuse_unknown(module: &str, given: &Map, declared: &[Argument]) -> Resul
 
 /// Returns Ansible's message for undeclared arguments.
 fn unsupported_parameters_message(module: &str, given: &Map, declared: &[Argument]) -> String {
-    let all = |argument: &Argument| std::iter::once(argument.name).chain(argument.aliases.iter().copied()).collect::<Vec<_>>();
+    let all = |argument: &Argument| {
+        std::iter::once(argument.name).chain(argument.aliases.iter().copied()).collect::<Vec<_>>()
+    };
     let known: Vec<&str> = declared.iter().flat_map(all).collect();
-    let mut wrong: Vec<String> = given.keys().map(ToString::to_string).filter(|key| !known.contains(&key.as_str())).collect();
-    let mut names: Vec<&str> = declared.iter().map(|a| a.name).filter(|name| !name.starts_with('_')).collect();
+    let mut wrong: Vec<String> = given
+        .keys()
+        .map(ToString::to_string)
+        .filter(|key| !known.contains(&key.as_str()))
+        .collect();
+    let mut names: Vec<&str> =
+        declared.iter().map(|a| a.name).filter(|name| !name.starts_with('_')).collect();
     let mut aliases: Vec<&str> = declared.iter().flat_map(|a| a.aliases).copied().collect();
     wrong.sort();
     names.sort_unstable();
     aliases.sort_unstable();
-    let aliases = if aliases.is_empty() { String::new() } else { format!(" ({})", aliases.join(", ")) };
+    let aliases =
+        if aliases.is_empty() { String::new() } else { format!(" ({})", aliases.join(", ")) };
     format!(
         "Unsupported parameters for ({module}) module: {}. Supported parameters include: {}{aliases}.",
         wrong.join(", "),
@@ -172,8 +200,13 @@ fn is_named(given: &Map, argument: &Argument) -> bool {
 }
 
 /// Rejects a task that omits a required argument. An argument set to `null` is not omitted.
-pub fn refuse_missing(module: &str, given: &Map, declared: &[Argument]) -> Result<(), ArgumentError> {
-    let mut missing: Vec<&str> = declared.iter().filter(|a| a.required && !is_named(given, a)).map(|a| a.name).collect();
+pub fn refuse_missing(
+    module: &str,
+    given: &Map,
+    declared: &[Argument],
+) -> Result<(), ArgumentError> {
+    let mut missing: Vec<&str> =
+        declared.iter().filter(|a| a.required && !is_named(given, a)).map(|a| a.name).collect();
     let Some(first) = missing.first() else { return Ok(()) };
     let message = format!("`{module}` needs the argument `{first}`");
     missing.sort_unstable();
@@ -184,7 +217,12 @@ pub fn refuse_missing(module: &str, given: &Map, declared: &[Argument]) -> Resul
 /// Rejects a task that specifies none of these arguments. As in Ansible, `null` counts as
 /// specified: a list that turns out to be empty means that there is nothing to do, which is not an
 /// error.
-pub fn refuse_none_of(module: &str, given: &Map, declared: &[Argument], one_of: &[&str]) -> Result<(), ArgumentError> {
+pub fn refuse_none_of(
+    module: &str,
+    given: &Map,
+    declared: &[Argument],
+    one_of: &[&str],
+) -> Result<(), ArgumentError> {
     let mut asked = declared.iter().filter(|argument| one_of.contains(&argument.name));
     if one_of.is_empty() || asked.any(|argument| is_named(given, argument)) {
         return Ok(());
@@ -199,9 +237,15 @@ pub fn refuse_none_of(module: &str, given: &Map, declared: &[Argument], one_of: 
 ///
 /// # Errors
 /// Reports the first value that is not allowed.
-pub fn refuse_other_words(module: &str, given: &Map, declared: &[Argument]) -> Result<(), ArgumentError> {
+pub fn refuse_other_words(
+    module: &str,
+    given: &Map,
+    declared: &[Argument],
+) -> Result<(), ArgumentError> {
     let mut reading = Reading { module, given, declared: [].iter(), mistake: None };
-    for argument in declared.iter().filter(|argument| !argument.choices.is_empty() && argument.kind.lists == 0) {
+    for argument in
+        declared.iter().filter(|argument| !argument.choices.is_empty() && argument.kind.lists == 0)
+    {
         let Some((name, value)) = find(given, argument) else { continue };
         if let Err(why) = chosen(value, argument.choices) {
             reading.refuse(argument, name, value, &why, argument.choices);
@@ -222,15 +266,23 @@ pub fn chosen(value: &Value, choices: &[&str]) -> Result<usize, String> {
         Value::Bool(false) => "no".to_string(),
         v => v.to_string(),
     };
-    choices.iter().position(|word| *word == text).ok_or_else(|| format!("must be one of {}, not {text:?}", choices.join(", ")))
+    choices
+        .iter()
+        .position(|word| *word == text)
+        .ok_or_else(|| format!("must be one of {}, not {text:?}", choices.join(", ")))
 }
 
 /// Parses one optional argument.
 ///
 /// # Errors
 /// Its value is invalid.
-pub fn read<T: FromValue>(module: &str, given: &Map, argument: &Argument) -> Result<Option<T>, ArgumentError> {
-    let mut reading = Reading { module, given, declared: std::slice::from_ref(argument).iter(), mistake: None };
+pub fn read<T: FromValue>(
+    module: &str,
+    given: &Map,
+    argument: &Argument,
+) -> Result<Option<T>, ArgumentError> {
+    let mut reading =
+        Reading { module, given, declared: std::slice::from_ref(argument).iter(), mistake: None };
     let value = reading.next::<Option<T>>(None);
     reading.end(value)
 }
@@ -250,9 +302,12 @@ pub struct Reading<'a> {
 }
 
 impl<'a> Reading<'a> {
-    /// Starts parsing a task's arguments, recording an unknown or missing argument as the first error.
+    /// Starts parsing a task's arguments, recording an unknown or missing argument as the first
+    /// error.
     pub fn of(module: &'a str, given: &'a Map, declared: &'a [Argument]) -> Reading<'a> {
-        let mistake = refuse_unknown(module, given, declared).and_then(|()| refuse_missing(module, given, declared)).err();
+        let mistake = refuse_unknown(module, given, declared)
+            .and_then(|()| refuse_missing(module, given, declared))
+            .err();
         Reading { module, given, declared: declared.iter(), mistake }
     }
 
@@ -290,11 +345,25 @@ impl<'a> Reading<'a> {
     }
 
     /// Records the error for an argument's invalid value, with the nearest of `choices` as a hint.
-    fn refuse(&mut self, argument: &Argument, name: &str, value: &Value, why: &str, choices: &[&str]) {
-        let hint = value.as_str().and_then(|s| nearest(s, choices.iter().copied())).map(|n| format!("did you mean `{n}`?"));
+    fn refuse(
+        &mut self,
+        argument: &Argument,
+        name: &str,
+        value: &Value,
+        why: &str,
+        choices: &[&str],
+    ) {
+        let hint = value
+            .as_str()
+            .and_then(|s| nearest(s, choices.iter().copied()))
+            .map(|n| format!("did you mean `{n}`?"));
         let message = format!("argument `{name}` of `{}` {why}", self.module);
-        self.mistake =
-            Some(ArgumentError { argument: Some(name.to_string()), message, hint, familiar: Some(invalid_value_message(argument, value)) });
+        self.mistake = Some(ArgumentError {
+            argument: Some(name.to_string()),
+            message,
+            hint,
+            familiar: Some(invalid_value_message(argument, value)),
+        });
     }
 }
 
@@ -302,7 +371,10 @@ impl<'a> Reading<'a> {
 fn invalid_value_message(argument: &Argument, value: &Value) -> String {
     let (name, value) = (argument.name, value.reveal());
     if !argument.choices.is_empty() {
-        return format!("value of {name} must be one of: {}, got: {value}", argument.choices.join(", "));
+        return format!(
+            "value of {name} must be one of: {}, got: {value}",
+            argument.choices.join(", ")
+        );
     }
     let wanted = match argument.kind {
         Kind { lists: 1.., .. } => "list",
@@ -324,10 +396,14 @@ fn invalid_value_message(argument: &Argument, value: &Value) -> String {
     };
     let why = match wanted {
         "bool" => {
-            let valid = "0, 'yes', '1', 1, 'n', 'false', 't', 'no', 'on', 'true', '0', 'f', 'y', 'off'";
+            let valid =
+                "0, 'yes', '1', 1, 'n', 'false', 't', 'no', 'on', 'true', '0', 'f', 'y', 'off'";
             format!("The value '{value}' is not a valid boolean. Valid booleans include: {valid}")
         }
-        wanted => format!("\"'{value}'\" cannot be converted to {} {wanted}", if wanted.starts_with('i') { "an" } else { "a" }),
+        wanted => format!(
+            "\"'{value}'\" cannot be converted to {} {wanted}",
+            if wanted.starts_with('i') { "an" } else { "a" }
+        ),
     };
     format!("argument '{name}' is of type {given} and we were unable to convert to {wanted}: {why}")
 }
@@ -354,37 +430,73 @@ mod tests {
 
     #[test]
     fn reads_aliases_defaults_and_coercions() {
-        let args =
-            Args::parse("x", &map(&[("dest", "/a".into()), ("names", "a, b".into()), ("force", "yes".into()), ("count", "3".into())]))
-                .expect("valid");
-        assert_eq!((args.path.as_str(), args.count, args.force, args.state.word()), ("/a", Some(3), true, "present"));
+        let args = Args::parse(
+            "x",
+            &map(&[
+                ("dest", "/a".into()),
+                ("names", "a, b".into()),
+                ("force", "yes".into()),
+                ("count", "3".into()),
+            ]),
+        )
+        .expect("valid");
+        assert_eq!(
+            (args.path.as_str(), args.count, args.force, args.state.word()),
+            ("/a", Some(3), true, "present")
+        );
         assert_eq!(args.names, ["a", "b"]);
     }
 
     #[test]
     fn null_is_given_where_an_argument_has_to_be() {
         crate::arguments! { struct Needy { names ["name"]: Vec<String>, key: Nullable } }
-        let args = Needy::parse("x", &map(&[("name", Value::Null), ("key", Value::Null)])).expect("both are named");
+        let args = Needy::parse("x", &map(&[("name", Value::Null), ("key", Value::Null)]))
+            .expect("both are named");
         assert!(args.names.is_empty() && args.key.is_null());
-        assert_eq!(Needy::parse("x", &map(&[("names", Value::Null)])).expect_err("one is missing").message, "`x` needs the argument `key`");
+        assert_eq!(
+            Needy::parse("x", &map(&[("names", Value::Null)])).expect_err("one is missing").message,
+            "`x` needs the argument `key`"
+        );
         let wrong = Args::parse("x", &map(&[("path", Value::Null)])).expect_err("it is needed");
-        assert_eq!((wrong.message.as_str(), wrong.argument.as_deref()), ("argument `path` of `x` must not be null", Some("path")));
-        let usual = Args::parse("x", &map(&[("path", "/a".into()), ("force", Value::Null), ("count", Value::Null)])).expect("valid");
+        assert_eq!(
+            (wrong.message.as_str(), wrong.argument.as_deref()),
+            ("argument `path` of `x` must not be null", Some("path"))
+        );
+        let usual = Args::parse(
+            "x",
+            &map(&[("path", "/a".into()), ("force", Value::Null), ("count", Value::Null)]),
+        )
+        .expect("valid");
         assert_eq!((usual.force, usual.count), (false, None));
     }
 
     #[test]
     fn names_mistakes() {
         let wrong = |pairs: &[(&str, Value)]| Args::parse("x", &map(pairs)).expect_err("invalid");
-        assert_eq!(wrong(&[("path", "/a".into()), ("stat", "absent".into())]).hint.as_deref(), Some("did you mean `state`?"));
+        assert_eq!(
+            wrong(&[("path", "/a".into()), ("stat", "absent".into())]).hint.as_deref(),
+            Some("did you mean `state`?")
+        );
         assert_eq!(wrong(&[]).message, "`x` needs the argument `path`");
         assert_eq!(
             wrong(&[("path", "/a".into()), ("count", "many".into())]).message,
             "argument `count` of `x` must be a whole number, not \"many\""
         );
-        assert_eq!(wrong(&[("path", "/a".into()), ("state", "presnt".into())]).hint.as_deref(), Some("did you mean `present`?"));
-        let of_words = |state: &str| refuse_other_words("x", &map(&[("state", state.into()), ("count", "many".into())]), Args::declared());
+        assert_eq!(
+            wrong(&[("path", "/a".into()), ("state", "presnt".into())]).hint.as_deref(),
+            Some("did you mean `present`?")
+        );
+        let of_words = |state: &str| {
+            refuse_other_words(
+                "x",
+                &map(&[("state", state.into()), ("count", "many".into())]),
+                Args::declared(),
+            )
+        };
         assert_eq!(of_words("installed"), Ok(()));
-        assert_eq!(of_words("presnt").expect_err("invalid"), wrong(&[("path", "/a".into()), ("state", "presnt".into())]));
+        assert_eq!(
+            of_words("presnt").expect_err("invalid"),
+            wrong(&[("path", "/a".into()), ("state", "presnt".into())])
+        );
     }
 }

@@ -1,13 +1,15 @@
-//! Strings that carry arbitrary bytes, like Python's `surrogateescape`: a byte that is not UTF-8 is held as a private-use character.
+//! Strings that carry arbitrary bytes, like Python's `surrogateescape`: a byte that is not UTF-8 is
+//! held as a private-use character.
 //!
-//! All strings of a playbook have this form. Use [`lossless`] where bytes become a value, and [`restored`] where a value becomes bytes.
+//! All strings of a playbook have this form. Use [`lossless`] where bytes become a value, and
+//! [`restored`] where a value becomes bytes.
 
 /// The base code point for non-UTF-8 bytes. It is at the end of the private-use area, which real
 /// text does not use.
 const RAW_BYTE_BASE: u32 = 0x10_ff00;
 
-/// Returns false if `text` certainly has none of the private-use characters that stand for invalid bytes. They all start with the rare byte
-/// 0xF4.
+/// Returns false if `text` certainly has none of the private-use characters that stand for invalid
+/// bytes. They all start with the rare byte 0xF4.
 fn may_have_strays(text: &str) -> bool {
     text.as_bytes().contains(&0xf4)
 }
@@ -16,8 +18,9 @@ fn may_have_strays(text: &str) -> bool {
 /// become private-use characters.
 pub fn lossless(bytes: &[u8]) -> String {
     let mut out = String::with_capacity(bytes.len());
-    let stray =
-        |bytes: &[u8], out: &mut String| out.extend(bytes.iter().filter_map(|byte| char::from_u32(RAW_BYTE_BASE + u32::from(*byte))));
+    let stray = |bytes: &[u8], out: &mut String| {
+        out.extend(bytes.iter().filter_map(|byte| char::from_u32(RAW_BYTE_BASE + u32::from(*byte))))
+    };
     for chunk in bytes.utf8_chunks() {
         match may_have_strays(chunk.valid()) {
             false => out.push_str(chunk.valid()),
@@ -32,12 +35,14 @@ pub fn lossless(bytes: &[u8]) -> String {
     out
 }
 
-/// Converts text from a source file, so that the private-use characters that it really contains are not mistaken for bytes.
+/// Converts text from a source file, so that the private-use characters that it really contains are
+/// not mistaken for bytes.
 pub fn escaped(text: String) -> String {
     if may_have_strays(&text) { lossless(text.as_bytes()) } else { text }
 }
 
-/// Returns the lone surrogate by which Python represents the byte that `c` stands for, or `None` if `c` is an ordinary character.
+/// Returns the lone surrogate by which Python represents the byte that `c` stands for, or `None` if
+/// `c` is an ordinary character.
 pub fn surrogate(c: char) -> Option<u16> {
     stray_byte(c).map(|byte| 0xdc00 + u16::from(byte))
 }
@@ -48,8 +53,8 @@ fn stray_byte(c: char) -> Option<u8> {
     u8::try_from(u32::from(c).wrapping_sub(RAW_BYTE_BASE)).ok().filter(|byte| *byte >= 0x80)
 }
 
-/// Returns bytes as text for display, with invalid UTF-8 escaped as `\xe9`. Returns `None` if they look binary or the escapes would be
-/// ambiguous.
+/// Returns bytes as text for display, with invalid UTF-8 escaped as `\xe9`. Returns `None` if they
+/// look binary or the escapes would be ambiguous.
 pub fn readable(bytes: &[u8]) -> Option<String> {
     let control = |byte: &u8| *byte < 0x20 && !matches!(byte, b'\t' | b'\n' | b'\r' | 0x0c | 0x1b);
     if let Ok(text) = std::str::from_utf8(bytes) {
@@ -64,7 +69,9 @@ pub fn readable(bytes: &[u8]) -> Option<String> {
         }
     }
     // A few non-UTF-8 bytes among mostly valid ones suggest text in another encoding.
-    let text = strays * 3 <= bytes.len() && !bytes.iter().any(control) && out.matches("\\x").count() == strays;
+    let text = strays * 3 <= bytes.len()
+        && !bytes.iter().any(control)
+        && out.matches("\\x").count() == strays;
     text.then_some(out)
 }
 
@@ -104,7 +111,13 @@ mod tests {
 
     #[test]
     fn bytes_that_are_no_text_survive() {
-        for bytes in [&b"a\xe9b\n"[..], b"\xff\xfe", "\u{4f60}".as_bytes(), b"\xf0\x9f", "x\u{10ffe9}\u{10ff41}".as_bytes()] {
+        for bytes in [
+            &b"a\xe9b\n"[..],
+            b"\xff\xfe",
+            "\u{4f60}".as_bytes(),
+            b"\xf0\x9f",
+            "x\u{10ffe9}\u{10ff41}".as_bytes(),
+        ] {
             assert_eq!(restored(&lossless(bytes)), bytes);
         }
         // The fast path must detect every one of these characters.

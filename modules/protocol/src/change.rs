@@ -10,7 +10,8 @@ use std::path::Path;
 pub struct Change {
     /// The action taken on the resource.
     pub action: Action,
-    /// The kind of resource: `file`, `directory`, `link`, `unit`, `package`, `user`, `group`, `mount`, `port`, `command`, …
+    /// The kind of resource: `file`, `directory`, `link`, `unit`, `package`, `user`, `group`,
+    /// `mount`, `port`, `command`, …
     pub kind: String,
     /// The resource's name: a path, unit name, package name or command line.
     pub name: String,
@@ -96,10 +97,12 @@ impl Named {
         matches(&self.name, name)
     }
 
-    /// Returns true if a change is to a matching resource, or creates a parent directory of the named path.
+    /// Returns true if a change is to a matching resource, or creates a parent directory of the
+    /// named path.
     pub fn needs(&self, change: &Change) -> bool {
         let makes = change.action == Action::Create && change.kind == "directory";
-        self.covers(&change.kind, &change.name) || makes && Path::new(&self.name).starts_with(&change.name)
+        self.covers(&change.kind, &change.name)
+            || makes && Path::new(&self.name).starts_with(&change.name)
     }
 }
 
@@ -117,49 +120,82 @@ pub const OR_NEWER: &str = " or newer";
 impl Change {
     /// Creates a change without fields.
     pub fn new(action: Action, kind: &str, name: impl Into<String>) -> Change {
-        Change { action, kind: kind.to_string(), name: name.into(), fields: Vec::new(), needed: false, brought_by: None }
+        Change {
+            action,
+            kind: kind.to_string(),
+            name: name.into(),
+            fields: Vec::new(),
+            needed: false,
+            brought_by: None,
+        }
     }
-    /// Returns true if a planned change is certain to happen; false if an earlier task may have made it already, or only parts of the
-    /// content are known.
+    /// Returns true if a planned change is certain to happen; false if an earlier task may have
+    /// made it already, or only parts of the content are known.
     pub fn is_sure(&self) -> bool {
         let is_whole = |field: &Field| {
-            field.name == "content" && field.partial.is_none() && matches!(&field.after, Value::Str(text) if !text.is_empty())
+            field.name == "content"
+                && field.partial.is_none()
+                && matches!(&field.after, Value::Str(text) if !text.is_empty())
         };
         match &self.brought_by {
             Some(_) => !self.lasts() || self.fields.iter().any(is_whole),
-            None => !self.fields.iter().all(|field| field.partial.is_some()) || self.fields.is_empty(),
+            None => {
+                !self.fields.iter().all(|field| field.partial.is_some()) || self.fields.is_empty()
+            }
         }
     }
-    /// Returns true if the plan only describes in words an edit of a file whose content it does not know, so the edit may match nothing.
+    /// Returns true if the plan only describes in words an edit of a file whose content it does not
+    /// know, so the edit may match nothing.
     pub fn may_find_nothing(&self) -> bool {
-        let in_words =
-            |field: &Field| field.partial == Some(Partial::Lines) && matches!(&field.after, Value::Str(text) if !text.ends_with('\n'));
+        let in_words = |field: &Field| {
+            field.partial == Some(Partial::Lines)
+                && matches!(&field.after, Value::Str(text) if !text.ends_with('\n'))
+        };
         self.brought_by.is_none() && !self.fields.is_empty() && self.fields.iter().all(in_words)
     }
-    /// Returns true if the change alters lasting state; false for mere events: a restart, reload, remount, command or package list update.
+    /// Returns true if the change alters lasting state; false for mere events: a restart, reload,
+    /// remount, command or package list update.
     pub fn lasts(&self) -> bool {
-        let happens = |value: &Value| matches!(value.as_str(), Some("restarted" | "reloaded" | "remounted"));
-        !self.may_be_none() && !self.fields.iter().any(|field| field.name == "state" && happens(&field.after))
+        let happens =
+            |value: &Value| matches!(value.as_str(), Some("restarted" | "reloaded" | "remounted"));
+        !self.may_be_none()
+            && !self.fields.iter().any(|field| field.name == "state" && happens(&field.after))
     }
     /// Returns true if the change starts a service or container, which keeps running and may create
     /// its own files.
     pub fn starts(&self) -> bool {
-        let ends = |value: &Value| matches!(value.as_str(), Some("stopped" | "inactive" | "exited" | "absent" | "created"));
-        let state = self.fields.iter().find(|field| field.name == "state").map(|field| &field.after);
+        let ends = |value: &Value| {
+            matches!(value.as_str(), Some("stopped" | "inactive" | "exited" | "absent" | "created"))
+        };
+        let state =
+            self.fields.iter().find(|field| field.name == "state").map(|field| &field.after);
         match self.kind.as_str() {
             "unit" => state.is_some_and(|state| !ends(state)),
-            "container" | "stack" | "swarm service" => self.action != Action::Delete && !state.is_some_and(ends),
+            "container" | "stack" | "swarm service" => {
+                self.action != Action::Delete && !state.is_some_and(ends)
+            }
             _ => false,
         }
     }
-    /// Returns true if `changed_when` may rightly declare this to be no change: a command that runs, or an update of package lists.
+    /// Returns true if `changed_when` may rightly declare this to be no change: a command that
+    /// runs, or an update of package lists.
     pub fn may_be_none(&self) -> bool {
         self.action == Action::Run || self.kind == PACKAGE_LISTS
     }
     /// Adds an attribute that differs.
     #[must_use]
-    pub fn field(mut self, name: &str, before: impl Into<Value>, after: impl Into<Value>) -> Change {
-        self.fields.push(Field { name: name.to_string(), before: before.into(), after: after.into(), partial: None });
+    pub fn field(
+        mut self,
+        name: &str,
+        before: impl Into<Value>,
+        after: impl Into<Value>,
+    ) -> Change {
+        self.fields.push(Field {
+            name: name.to_string(),
+            before: before.into(),
+            after: after.into(),
+            partial: None,
+        });
         self
     }
 }
@@ -170,8 +206,14 @@ mod tests {
 
     #[test]
     fn rules_cover_kinds_and_names() {
-        for (rule, covers) in [("file /etc/motd", true), ("* /etc/*", true), ("unit *", false), ("file /etc", false)] {
-            assert_eq!(rule.parse::<Named>().map(|rule| rule.covers("file", "/etc/motd")), Ok(covers), "{rule}");
+        for (rule, covers) in
+            [("file /etc/motd", true), ("* /etc/*", true), ("unit *", false), ("file /etc", false)]
+        {
+            assert_eq!(
+                rule.parse::<Named>().map(|rule| rule.covers("file", "/etc/motd")),
+                Ok(covers),
+                "{rule}"
+            );
         }
         assert!("/etc/motd".parse::<Named>().is_err());
         let motd = Named { kind: "file".into(), name: "/srv/app/conf".into() };
@@ -181,13 +223,23 @@ mod tests {
 
     #[test]
     fn what_happens_does_not_last() {
-        let restart = Change::new(Action::Update, "unit", "x.service").field("state", "active", "restarted");
-        let start = Change::new(Action::Update, "unit", "x.service").field("state", "inactive", "started");
-        let stop = Change::new(Action::Update, "unit", "x.service").field("state", "active", "stopped");
+        let restart =
+            Change::new(Action::Update, "unit", "x.service").field("state", "active", "restarted");
+        let start =
+            Change::new(Action::Update, "unit", "x.service").field("state", "inactive", "started");
+        let stop =
+            Change::new(Action::Update, "unit", "x.service").field("state", "active", "stopped");
         let enable = Change::new(Action::Update, "unit", "x.service").field("enabled", false, true);
         assert!(restart.starts() && start.starts() && !stop.starts() && !enable.starts());
-        assert!(!restart.lasts() && start.lasts() && !Change::new(Action::Run, "command", "true").lasts());
-        let [fetch, write] = [PACKAGE_LISTS, "file"].map(|kind| Change::new(Action::Update, kind, "/x"));
-        assert!(fetch.may_be_none() && !fetch.lasts() && !write.may_be_none() && !restart.may_be_none());
+        assert!(
+            !restart.lasts()
+                && start.lasts()
+                && !Change::new(Action::Run, "command", "true").lasts()
+        );
+        let [fetch, write] =
+            [PACKAGE_LISTS, "file"].map(|kind| Change::new(Action::Update, kind, "/x"));
+        assert!(
+            fetch.may_be_none() && !fetch.lasts() && !write.may_be_none() && !restart.may_be_none()
+        );
     }
 }

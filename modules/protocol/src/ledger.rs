@@ -204,12 +204,19 @@ impl Default for Ledger {
 impl Ledger {
     /// Returns true if a task of any project manages a resource.
     pub fn manages(&self, kind: &str, name: &str) -> bool {
-        self.tasks.iter().flat_map(|task| &task.resources).any(|resource| (resource.kind.as_str(), resource.name.as_str()) == (kind, name))
+        self.tasks
+            .iter()
+            .flat_map(|task| &task.resources)
+            .any(|resource| (resource.kind.as_str(), resource.name.as_str()) == (kind, name))
     }
 
     /// Returns the files into which secrets were written.
     pub fn secret_files(&self) -> impl Iterator<Item = &str> {
-        let resources = self.tasks.iter().filter(|task| task.dropped.is_none()).flat_map(|task| &task.resources);
+        let resources = self
+            .tasks
+            .iter()
+            .filter(|task| task.dropped.is_none())
+            .flat_map(|task| &task.resources);
         resources.filter(|resource| resource.secret).map(|resource| resource.name.as_str())
     }
 }
@@ -224,7 +231,15 @@ impl Resource {
             Action::Run => return None,
         };
         let made = change.action == Action::Create;
-        Some(Resource { kind: change.kind.clone(), name: change.name.clone(), absent, made, whole: false, mark: None, secret: false })
+        Some(Resource {
+            kind: change.kind.clone(),
+            name: change.name.clone(),
+            absent,
+            made,
+            whole: false,
+            mark: None,
+            secret: false,
+        })
     }
 
     /// Marks a resource that this project adds a part to as `made`. `whole` then records whether
@@ -255,7 +270,8 @@ impl Seen {
 }
 
 impl Ledger {
-    /// Records a finished run and its tasks in order; records nothing if nothing changed or failed and the tasks are the same.
+    /// Records a finished run and its tasks in order; records nothing if nothing changed or failed
+    /// and the tasks are the same.
     pub fn close(&mut self, run: Run, seen: Vec<Seen>) {
         let before = self.tasks.clone();
         self.declare(&run, seen);
@@ -271,25 +287,41 @@ impl Ledger {
 
     /// Returns the tasks that would be orphaned if this run ended now, and those of their resources
     /// that another project or host still declares, each with that owner.
-    pub fn undeclared(mut self, run: &Run, seen: Vec<Seen>) -> (Vec<Task>, Vec<(Resource, String)>) {
+    pub fn undeclared(
+        mut self,
+        run: &Run,
+        seen: Vec<Seen>,
+    ) -> (Vec<Task>, Vec<(Resource, String)>) {
         self.declare(run, seen);
-        let is_own = |task: &Task| task.project == run.project && run.hosts.iter().any(|host| host.host == task.host);
-        let (gone, still): (Vec<Task>, Vec<Task>) =
-            self.tasks.into_iter().partition(|task| task.dropped.is_some() && task.project == run.project);
+        let is_own = |task: &Task| {
+            task.project == run.project && run.hosts.iter().any(|host| host.host == task.host)
+        };
+        let (gone, still): (Vec<Task>, Vec<Task>) = self
+            .tasks
+            .into_iter()
+            .partition(|task| task.dropped.is_some() && task.project == run.project);
         let gone: Vec<Task> = gone.into_iter().filter(is_own).collect();
         let by = |task: &Task| match task.project == run.project {
             true => format!("the host {}", task.host),
             false => format!("the project {}", task.project),
         };
-        let own: HashSet<(&str, &str)> = gone.iter().flat_map(|task| &task.resources).map(Resource::key).collect();
+        let own: HashSet<(&str, &str)> =
+            gone.iter().flat_map(|task| &task.resources).map(Resource::key).collect();
         let also = |resource: &Resource| own.contains(&resource.key());
         let others = still.iter().filter(|task| task.dropped.is_none());
-        let others =
-            others.flat_map(|task| task.resources.iter().filter(|r| !r.absent && also(r)).map(|r| (r.clone(), by(task)))).collect();
+        let others = others
+            .flat_map(|task| {
+                task.resources
+                    .iter()
+                    .filter(|r| !r.absent && also(r))
+                    .map(|r| (r.clone(), by(task)))
+            })
+            .collect();
         (gone, others)
     }
 
-    /// Reduces an undone task to the resources that are left of it, and removes it if there are none.
+    /// Reduces an undone task to the resources that are left of it, and removes it if there are
+    /// none.
     pub fn forget(&mut self, undone: &Undone) {
         for task in self.tasks.iter_mut().filter(|task| task.is(&undone.task)) {
             task.resources.clone_from(&undone.left);
@@ -298,7 +330,8 @@ impl Ledger {
         self.tasks.retain(|task| !task.resources.is_empty());
     }
 
-    /// Moves a project's tasks to the project `to`, or forgets them if `None`, and returns their number. Resources stay as they are.
+    /// Moves a project's tasks to the project `to`, or forgets them if `None`, and returns their
+    /// number. Resources stay as they are.
     pub fn rename(&mut self, project: &str, to: Option<&str>) -> usize {
         let is_own = |task: &Task| task.project == project;
         let count = self.tasks.iter().filter(|task| is_own(task)).count();
@@ -311,7 +344,10 @@ impl Ledger {
                     .filter(|task| task.project == to)
                     .map(|t| (t.host.clone(), t.module.clone(), t.identity.clone()))
                     .collect();
-                self.tasks.retain(|t| !is_own(t) || !known.contains(&(t.host.clone(), t.module.clone(), t.identity.clone())));
+                self.tasks.retain(|t| {
+                    !is_own(t)
+                        || !known.contains(&(t.host.clone(), t.module.clone(), t.identity.clone()))
+                });
                 for task in self.tasks.iter_mut().filter(|task| task.project == project) {
                     (task.project, task.clone) = (to.to_owned(), Some(String::new()));
                 }
@@ -324,8 +360,14 @@ impl Ledger {
     /// Adopts the tasks recorded under former names of the project or host.
     fn take_over(&mut self, run: &Run) {
         for host in &run.hosts {
-            let is_earlier = |task: &Task| host.formerly.iter().any(|name| (&name.project, &name.host) == (&task.project, &task.host));
-            for task in self.tasks.iter_mut().filter(|task| task.dropped.is_none() && is_earlier(task)) {
+            let is_earlier = |task: &Task| {
+                host.formerly
+                    .iter()
+                    .any(|name| (&name.project, &name.host) == (&task.project, &task.host))
+            };
+            for task in
+                self.tasks.iter_mut().filter(|task| task.dropped.is_none() && is_earlier(task))
+            {
                 task.project.clone_from(&run.project);
                 task.host.clone_from(&host.host);
                 task.clone.clone_from(&run.clone);
@@ -333,47 +375,71 @@ impl Ledger {
         }
     }
 
-    /// Returns the other project or host names under which the ledger has some of this run's tasks, with counts of the overlap.
+    /// Returns the other project or host names under which the ledger has some of this run's tasks,
+    /// with counts of the overlap.
     pub fn known_as(&self, run: &Run, seen: &[Seen]) -> Vec<Known> {
         let Some(own) = run.hosts.first() else { return Vec::new() };
-        let declared: Vec<&Seen> = seen.iter().filter(|seen| seen.record.host == own.host && !seen.resources.is_empty()).collect();
+        let declared: Vec<&Seen> = seen
+            .iter()
+            .filter(|seen| seen.record.host == own.host && !seen.resources.is_empty())
+            .collect();
         let is_other = |task: &&Task| {
             let (project, host) = (task.project == run.project, task.host == own.host);
             task.dropped.is_none() && project != host
         };
         let mut names: indexmap::IndexMap<Name, Vec<&Task>> = indexmap::IndexMap::new();
         for task in self.tasks.iter().filter(is_other) {
-            names.entry(Name { project: task.project.clone(), host: task.host.clone() }).or_default().push(task);
+            names
+                .entry(Name { project: task.project.clone(), host: task.host.clone() })
+                .or_default()
+                .push(task);
         }
         let known = |(name, tasks): (Name, Vec<&Task>)| {
-            let words: HashSet<(&str, &str)> = tasks.iter().map(|task| (task.module.as_str(), task.identity.as_str())).collect();
-            let things: HashSet<(&str, &str)> = tasks.iter().flat_map(|task| &task.resources).map(Resource::key).collect();
+            let words: HashSet<(&str, &str)> =
+                tasks.iter().map(|task| (task.module.as_str(), task.identity.as_str())).collect();
+            let things: HashSet<(&str, &str)> =
+                tasks.iter().flat_map(|task| &task.resources).map(Resource::key).collect();
             let is_there = |seen: &&&Seen| {
                 words.contains(&(seen.module.as_str(), seen.record.identity.as_str()))
                     || seen.resources.iter().any(|r| things.contains(&r.key()))
             };
-            let own_words: HashSet<(&str, &str)> = declared.iter().map(|s| (s.module.as_str(), s.record.identity.as_str())).collect();
-            let own_things: HashSet<(&str, &str)> = declared.iter().flat_map(|seen| &seen.resources).map(Resource::key).collect();
+            let own_words: HashSet<(&str, &str)> =
+                declared.iter().map(|s| (s.module.as_str(), s.record.identity.as_str())).collect();
+            let own_things: HashSet<(&str, &str)> =
+                declared.iter().flat_map(|seen| &seen.resources).map(Resource::key).collect();
             let is_same = |task: &&&Task| {
                 own_words.contains(&(task.module.as_str(), task.identity.as_str()))
                     || task.resources.iter().any(|r| own_things.contains(&r.key()))
             };
             let same = tasks.iter().filter(is_same).count();
             let missing = declared.len() - declared.iter().filter(is_there).count();
-            let of_name = |past: &&Run| past.project == name.project && past.hosts.iter().any(|host| host.host == name.host);
-            let last = self.runs.iter().rev().find(of_name).map(|past| past.began.clone()).unwrap_or_default();
+            let of_name = |past: &&Run| {
+                past.project == name.project && past.hosts.iter().any(|host| host.host == name.host)
+            };
+            let last = self
+                .runs
+                .iter()
+                .rev()
+                .find(of_name)
+                .map(|past| past.began.clone())
+                .unwrap_or_default();
             Known { tasks: tasks.len(), same, missing, last, name }
         };
         names.into_iter().map(known).filter(|known| known.same > 0).collect()
     }
 
-    /// Returns true if a task may belong to another project of the same name, because a different clone declared it last.
+    /// Returns true if a task may belong to another project of the same name, because a different
+    /// clone declared it last.
     pub fn is_doubtful(&self, run: &Run, task: &Task) -> bool {
         let Some(own) = &run.clone else { return false };
         match &task.clone {
             Some(clone) => !clone.is_empty() && clone != own,
             // Earlier versions recorded only the user, not the clone.
-            None => self.runs.iter().find(|past| past.id == task.set).is_some_and(|past| past.by != run.by),
+            None => self
+                .runs
+                .iter()
+                .find(|past| past.id == task.set)
+                .is_some_and(|past| past.by != run.by),
         }
     }
 
@@ -382,10 +448,15 @@ impl Ledger {
         let mut old = std::mem::take(&mut self.tasks);
         // A resource that this project created stays marked as created, whichever task declares it.
         let own = |task: &&Task| task.project == run.project;
-        let made = old.iter().filter(own).flat_map(|task| &task.resources).filter(|resource| resource.made);
+        let made = old
+            .iter()
+            .filter(own)
+            .flat_map(|task| &task.resources)
+            .filter(|resource| resource.made);
         let mut wholes: HashMap<(String, String), bool> = HashMap::new();
         for resource in made {
-            *wholes.entry((resource.kind.clone(), resource.name.clone())).or_default() |= resource.whole;
+            *wholes.entry((resource.kind.clone(), resource.name.clone())).or_default() |=
+                resource.whole;
         }
         let mut new = Vec::new();
         let reworded = reworded(&old, &seen);
@@ -402,11 +473,31 @@ impl Ledger {
                 continue;
             }
             let since = before.as_ref().map_or_else(|| run.id.clone(), |task| task.since.clone());
-            let set = before.filter(|_| !seen.changed).map_or_else(|| run.id.clone(), |task| task.set);
-            let Seen { record: Record { project, host, name, place, identity, .. }, module, args, environment, .. } = seen;
+            let set =
+                before.filter(|_| !seen.changed).map_or_else(|| run.id.clone(), |task| task.set);
+            let Seen {
+                record: Record { project, host, name, place, identity, .. },
+                module,
+                args,
+                environment,
+                ..
+            } = seen;
             let clone = run.clone.clone();
-            let task =
-                Task { project, host, name, place, module, identity, args, environment, since, set, dropped: None, clone, resources };
+            let task = Task {
+                project,
+                host,
+                name,
+                place,
+                module,
+                identity,
+                args,
+                environment,
+                since,
+                set,
+                dropped: None,
+                clone,
+                resources,
+            };
             new.push(task);
         }
         keep_final_states(&mut new);
@@ -417,9 +508,11 @@ impl Ledger {
             }
         }
         // A resource that any task declares again is not orphaned.
-        let declared: HashSet<(&str, &str)> = new.iter().flat_map(|task| &task.resources).map(Resource::key).collect();
+        let declared: HashSet<(&str, &str)> =
+            new.iter().flat_map(|task| &task.resources).map(Resource::key).collect();
         old.retain_mut(|task| {
-            let again = |resource: &Resource| task.dropped.is_some() && declared.contains(&resource.key());
+            let again =
+                |resource: &Resource| task.dropped.is_some() && declared.contains(&resource.key());
             task.resources.retain(|resource| !again(resource));
             !task.resources.is_empty()
         });
@@ -444,7 +537,9 @@ fn keep_final_states(tasks: &mut Vec<Task>) {
 impl Task {
     /// Returns true if both are the same task on the same host.
     fn is(&self, other: &Task) -> bool {
-        let key = |task: &Task| (task.project.clone(), task.host.clone(), task.module.clone(), task.identity.clone());
+        let key = |task: &Task| {
+            (task.project.clone(), task.host.clone(), task.module.clone(), task.identity.clone())
+        };
         key(self) == key(other)
     }
 }
@@ -453,11 +548,13 @@ impl Task {
 /// `before`, because some resources, such as created parent directories, are only reported when
 /// they change.
 fn managed_resources(before: Option<&Task>, seen: &Seen) -> Vec<Resource> {
-    let is_known = |task: &&Task| task.identity == seen.record.identity || seen.resources.is_empty();
+    let is_known =
+        |task: &&Task| task.identity == seen.record.identity || seen.resources.is_empty();
     let Some(before) = before.filter(|task| !seen.changed && is_known(task)) else {
         return seen.resources.clone();
     };
-    let new: HashMap<(&str, &str), &Resource> = seen.resources.iter().map(|resource| (resource.key(), resource)).collect();
+    let new: HashMap<(&str, &str), &Resource> =
+        seen.resources.iter().map(|resource| (resource.key(), resource)).collect();
     let now = |old: &Resource| Resource::clone(new.get(&old.key()).copied().unwrap_or(old));
     before.resources.iter().map(now).collect()
 }
@@ -478,30 +575,50 @@ fn in_order(tasks: &[Task]) -> Vec<&Task> {
 /// loop lost an item, no match is possible.
 fn reworded(old: &[Task], seen: &[Seen]) -> HashMap<usize, String> {
     type Place<'a> = (&'a str, &'a str, &'a str, &'a str);
-    let words: HashSet<(&str, &str, &str)> = seen.iter().map(|s| (&*s.record.host, &*s.module, &*s.record.identity)).collect();
+    let words: HashSet<(&str, &str, &str)> =
+        seen.iter().map(|s| (&*s.record.host, &*s.module, &*s.record.identity)).collect();
     let mut before: HashMap<Place<'_>, Vec<&Task>> = HashMap::new();
-    for task in old.iter().filter(|task| task.dropped.is_none() && !words.contains(&(&*task.host, &*task.module, &*task.identity))) {
-        before.entry((&task.project, &task.host, &task.module, &task.place)).or_default().push(task);
+    for task in old.iter().filter(|task| {
+        task.dropped.is_none() && !words.contains(&(&*task.host, &*task.module, &*task.identity))
+    }) {
+        before
+            .entry((&task.project, &task.host, &task.module, &task.place))
+            .or_default()
+            .push(task);
     }
-    let known: HashSet<(&str, &str, &str)> = old.iter().map(|task| (&*task.host, &*task.module, &*task.identity)).collect();
+    let known: HashSet<(&str, &str, &str)> =
+        old.iter().map(|task| (&*task.host, &*task.module, &*task.identity)).collect();
     let mut now: HashMap<Place<'_>, Vec<usize>> = HashMap::new();
-    for (number, seen) in seen.iter().enumerate().filter(|(_, seen)| !seen.changed && seen.resources.is_empty()) {
+    for (number, seen) in
+        seen.iter().enumerate().filter(|(_, seen)| !seen.changed && seen.resources.is_empty())
+    {
         let Record { project, host, place, identity, .. } = &seen.record;
         if !known.contains(&(host, &seen.module, identity)) {
             now.entry((project, host, &seen.module, place)).or_default().push(number);
         }
     }
-    let pairs = now.into_iter().filter_map(|(place, numbers)| Some((before.get(&place).filter(|b| b.len() == numbers.len())?, numbers)));
-    pairs.flat_map(|(before, numbers)| numbers.into_iter().zip(before.iter().map(|task| task.identity.clone()))).collect()
+    let pairs = now.into_iter().filter_map(|(place, numbers)| {
+        Some((before.get(&place).filter(|b| b.len() == numbers.len())?, numbers))
+    });
+    pairs
+        .flat_map(|(before, numbers)| {
+            numbers.into_iter().zip(before.iter().map(|task| task.identity.clone()))
+        })
+        .collect()
 }
 
-/// Removes and returns the ledger's earlier entry for a task: the one with the same identity, with its former identity `earlier`, or with
-/// the same resources.
+/// Removes and returns the ledger's earlier entry for a task: the one with the same identity, with
+/// its former identity `earlier`, or with the same resources.
 fn take(old: &mut Vec<Task>, seen: &Seen, earlier: Option<&str>) -> Option<Task> {
-    let own = |task: &Task| (&task.project, &task.host, &task.module) == (&seen.record.project, &seen.record.host, &seen.module);
+    let own = |task: &Task| {
+        (&task.project, &task.host, &task.module)
+            == (&seen.record.project, &seen.record.host, &seen.module)
+    };
     let same = |task: &Task| {
         let (ours, theirs) = (&seen.resources, &task.resources);
-        !ours.is_empty() && ours.len() == theirs.len() && ours.iter().zip(theirs).all(|(a, b)| a.is(b))
+        !ours.is_empty()
+            && ours.len() == theirs.len()
+            && ours.iter().zip(theirs).all(|(a, b)| a.is(b))
     };
     let words = |identity: &str| old.iter().position(|task| own(task) && task.identity == identity);
     let words = words(&seen.record.identity).or_else(|| words(earlier?));

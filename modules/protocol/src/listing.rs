@@ -91,7 +91,8 @@ impl Listing {
         Entries { left: &self.0 }
     }
 
-    /// Returns the entries in the last `left` bytes of the listing, to resume at a position from [`Entries::left`].
+    /// Returns the entries in the last `left` bytes of the listing, to resume at a position from
+    /// [`Entries::left`].
     pub fn last(&self, left: usize) -> Entries<'_> {
         Entries { left: self.0.get(self.0.len().saturating_sub(left)..).unwrap_or_default() }
     }
@@ -119,7 +120,11 @@ impl<'a> Entries<'a> {
     /// Consumes the next field as a path, decoding Base64 unless `is_text`.
     fn name(&mut self, is_text: bool) -> Option<PathBuf> {
         let name = self.part()?;
-        if is_text { Some(name.into()) } else { BASE64.decode(name).ok().map(|bytes| OsString::from_vec(bytes).into()) }
+        if is_text {
+            Some(name.into())
+        } else {
+            BASE64.decode(name).ok().map(|bytes| OsString::from_vec(bytes).into())
+        }
     }
 
     fn read(&mut self) -> Option<Listed<'a>> {
@@ -180,7 +185,8 @@ impl FromValue for Listing {
 
 /// Returns true if a listed path stays inside the listed directory.
 pub fn stays_beneath(path: &Path) -> bool {
-    !path.as_os_str().is_empty() && path.components().all(|part| matches!(part, std::path::Component::Normal(_)))
+    !path.as_os_str().is_empty()
+        && path.components().all(|part| matches!(part, std::path::Component::Normal(_)))
 }
 
 #[cfg(test)]
@@ -193,8 +199,16 @@ mod tests {
         let odd = Path::new(OsStr::from_bytes(b"caf\xe9\n"));
         let all = [
             Listed { path: "a b".into(), mode: 0o2755, kind: ListedKind::Directory },
-            Listed { path: "a b/c\nd".into(), mode: 0o640, kind: ListedKind::File { hash: "ab12", size: 7 } },
-            Listed { path: odd.into(), mode: 0o600, kind: ListedKind::File { hash: "cd", size: 0 } },
+            Listed {
+                path: "a b/c\nd".into(),
+                mode: 0o640,
+                kind: ListedKind::File { hash: "ab12", size: 7 },
+            },
+            Listed {
+                path: odd.into(),
+                mode: 0o600,
+                kind: ListedKind::File { hash: "cd", size: 0 },
+            },
             Listed { path: "l".into(), mode: 0o777, kind: ListedKind::Link(odd.into()) },
         ];
         let mut builder = ListingBuilder::default();
@@ -215,7 +229,11 @@ mod tests {
             let read: Vec<_> = listing.entries().collect();
             assert!(matches!(read[..], [Err(_)]), "{text:?}");
         }
-        assert!(!stays_beneath(Path::new("../a")) && !stays_beneath(Path::new("/a")) && !stays_beneath(Path::new("")));
+        assert!(
+            !stays_beneath(Path::new("../a"))
+                && !stays_beneath(Path::new("/a"))
+                && !stays_beneath(Path::new(""))
+        );
         assert!(stays_beneath(Path::new("a/b")));
     }
 }

@@ -12,7 +12,9 @@ use crate::outcome::Failure;
 use crate::value::Map;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-pub use frames::{FRAME_LIMIT, PIECE, compressed, decode, encode, encode_with_room, read_frame, write_frame};
+pub use frames::{
+    FRAME_LIMIT, PIECE, compressed, decode, encode, encode_with_room, read_frame, write_frame,
+};
 pub use request::{QueuePosition, Request, ReviewedPackages, RollbackTimer, Step, Undo};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -328,7 +330,8 @@ pub struct RunIdentity {
 }
 
 impl RunIdentity {
-    /// Encodes the identity as URL-safe Base64 of its JSON, which needs no quoting on a command line.
+    /// Encodes the identity as URL-safe Base64 of its JSON, which needs no quoting on a command
+    /// line.
     pub fn to_word(&self) -> String {
         // Serialising plain strings cannot fail.
         URL_SAFE_NO_PAD.encode(serde_json::to_vec(self).unwrap_or_default())

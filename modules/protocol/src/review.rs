@@ -12,11 +12,12 @@ pub const APPROVAL: &str = "approval";
 /// The controller's response if it approves.
 pub const APPROVED: &[u8] = b"approved";
 
-/// The reserved argument that carries a [`Review`]. `Request` is a released struct and cannot get another field.
+/// The reserved argument that carries a [`Review`]. `Request` is a released struct and cannot get
+/// another field.
 pub const REVIEW_ARGUMENT: &str = "_review";
 
-/// The reserved argument with which a resumed run reports that an earlier step has changed something. The results of probes that the
-/// interrupted run had sent ahead are outdated then.
+/// The reserved argument with which a resumed run reports that an earlier step has changed
+/// something. The results of probes that the interrupted run had sent ahead are outdated then.
 pub const OUTDATED_PROBES_ARGUMENT: &str = "_outdated_probes";
 
 /// The changes that a request may make without consulting the controller.
@@ -27,7 +28,8 @@ pub struct Review {
     pub key: String,
     /// The changes, sorted by name.
     pub changes: Vec<ReviewedChange>,
-    /// True for a probe: a request that is sent before its turn. The agent refuses it instead of changing anything.
+    /// True for a probe: a request that is sent before its turn. The agent refuses it instead of
+    /// changing anything.
     #[serde(default)]
     pub is_read_only: bool,
 }
@@ -72,7 +74,8 @@ impl Review {
 
     /// Returns true if a request is a probe.
     pub fn is_probe(request: &Request) -> bool {
-        request.args.get(REVIEW_ARGUMENT).and_then(|review| review.get("is_read_only")) == Some(&Value::Bool(true))
+        request.args.get(REVIEW_ARGUMENT).and_then(|review| review.get("is_read_only"))
+            == Some(&Value::Bool(true))
     }
 
     /// Restricts a request to the reviewed changes.
@@ -98,7 +101,12 @@ impl Review {
 
 impl ReviewedChange {
     /// Creates a reviewed change.
-    pub fn new(action: Option<Action>, kind: String, name: String, fields: Vec<ReviewedField>) -> ReviewedChange {
+    pub fn new(
+        action: Option<Action>,
+        kind: String,
+        name: String,
+        fields: Vec<ReviewedField>,
+    ) -> ReviewedChange {
         ReviewedChange { action, kind, name, fields }
     }
 }

@@ -1,4 +1,5 @@
-//! The values that playbooks, templates, modules and results exchange: Python's data, plus *unknown* and *secret*.
+//! The values that playbooks, templates, modules and results exchange: Python's data, plus
+//! *unknown* and *secret*.
 
 mod big_integer;
 mod json;
@@ -162,12 +163,20 @@ impl Value {
 
     /// Marks the value as secret, with `text` as the partly redacted form that may be displayed.
     pub fn into_secret_shown_as(self, text: impl AsRef<str>) -> Value {
-        Value::Secret(Arc::new(Hidden { value: self.reveal().clone(), sealed: None, shown: Some(text.as_ref().into()) }))
+        Value::Secret(Arc::new(Hidden {
+            value: self.reveal().clone(),
+            sealed: None,
+            shown: Some(text.as_ref().into()),
+        }))
     }
 
     /// Marks the value as secret, and keeps the encrypted `text` that it was decrypted from.
     pub fn into_sealed(self, text: Arc<str>) -> Value {
-        Value::Secret(Arc::new(Hidden { value: self.reveal().clone(), sealed: Some(text), shown: None }))
+        Value::Secret(Arc::new(Hidden {
+            value: self.reveal().clone(),
+            sealed: Some(text),
+            shown: None,
+        }))
     }
 
     /// Returns what the first unknown part of this value depends on; `None` if all of it is known.
@@ -201,7 +210,9 @@ impl Value {
         match self {
             Value::Secret(_) => Value::str(COVER),
             Value::List(l) => Value::list(l.iter().map(Value::covered)),
-            Value::Map(m) => Value::Map(Arc::new(m.iter().map(|(k, v)| (k.covered(), v.covered())).collect())),
+            Value::Map(m) => {
+                Value::Map(Arc::new(m.iter().map(|(k, v)| (k.covered(), v.covered())).collect()))
+            }
             v => v.clone(),
         }
     }
@@ -211,7 +222,9 @@ impl Value {
         match self {
             Value::Secret(v) => v.revealed(),
             Value::List(l) => Value::list(l.iter().map(Value::revealed)),
-            Value::Map(m) => Value::Map(Arc::new(m.iter().map(|(k, v)| (k.revealed(), v.revealed())).collect())),
+            Value::Map(m) => {
+                Value::Map(Arc::new(m.iter().map(|(k, v)| (k.revealed(), v.revealed())).collect()))
+            }
             v => v.clone(),
         }
     }
@@ -279,12 +292,16 @@ impl Value {
             Value::Bool(b) => J::Bool(*b),
             Value::Int(i) => J::from(*i),
             Value::Float(f) => serde_json::Number::from_f64(*f).map_or(J::Null, J::Number),
-            Value::Str(s) => match self.as_big_integer().and_then(|digits| digits.parse::<u64>().ok()) {
-                Some(unsigned) => J::from(unsigned),
-                None => J::String(s.to_string()),
-            },
+            Value::Str(s) => {
+                match self.as_big_integer().and_then(|digits| digits.parse::<u64>().ok()) {
+                    Some(unsigned) => J::from(unsigned),
+                    None => J::String(s.to_string()),
+                }
+            }
             Value::List(l) => J::Array(l.iter().map(Value::to_json).collect()),
-            Value::Map(m) => J::Object(m.iter().map(|(k, v)| (k.to_string(), v.to_json())).collect()),
+            Value::Map(m) => {
+                J::Object(m.iter().map(|(k, v)| (k.to_string(), v.to_json())).collect())
+            }
             Value::Unknown(_) => J::String(GAP.into()),
             Value::Secret(_) => J::String(COVER.into()),
         }
@@ -322,16 +339,23 @@ impl Value {
             (Value::Bool(a), Value::Bool(b)) => a == b,
             (Value::Int(a), Value::Int(b)) => a == b,
             (Value::Float(a), Value::Float(b)) => a.to_bits() == b.to_bits(),
-            (Value::Str(a), Value::Str(b)) => a == b && self.as_big_integer() == other.as_big_integer(),
+            (Value::Str(a), Value::Str(b)) => {
+                a == b && self.as_big_integer() == other.as_big_integer()
+            }
             (Value::Unknown(a), Value::Unknown(b)) => a == b,
             (Value::List(a), Value::List(b)) => {
-                Arc::ptr_eq(a, b) || a.len() == b.len() && a.iter().zip(b.iter()).all(|(a, b)| a.is_identical(b))
+                Arc::ptr_eq(a, b)
+                    || a.len() == b.len() && a.iter().zip(b.iter()).all(|(a, b)| a.is_identical(b))
             }
             (Value::Map(a), Value::Map(b)) => {
-                let same = |((key, a), (other, b)): ((&Value, &Value), (&Value, &Value))| key.is_identical(other) && a.is_identical(b);
+                let same = |((key, a), (other, b)): ((&Value, &Value), (&Value, &Value))| {
+                    key.is_identical(other) && a.is_identical(b)
+                };
                 Arc::ptr_eq(a, b) || a.len() == b.len() && a.iter().zip(b.iter()).all(same)
             }
-            (Value::Secret(a), Value::Secret(b)) => a.sealed == b.sealed && a.value.is_identical(&b.value),
+            (Value::Secret(a), Value::Secret(b)) => {
+                a.sealed == b.sealed && a.value.is_identical(&b.value)
+            }
             _ => false,
         }
     }
@@ -390,7 +414,8 @@ impl From<u32> for Value {
 }
 impl From<u64> for Value {
     fn from(i: u64) -> Value {
-        i64::try_from(i).map_or_else(|_| Value::integer(&i.to_string()).unwrap_or_default(), Value::Int)
+        i64::try_from(i)
+            .map_or_else(|_| Value::integer(&i.to_string()).unwrap_or_default(), Value::Int)
     }
 }
 impl From<usize> for Value {
@@ -448,7 +473,8 @@ mod tests {
 
     #[test]
     fn shows_as_python_does() {
-        let v = Value::list([Value::str("it's"), Value::Null, Value::Bool(true), Value::Float(1e20)]);
+        let v =
+            Value::list([Value::str("it's"), Value::Null, Value::Bool(true), Value::Float(1e20)]);
         assert_eq!(v.to_string(), r#"["it's", None, True, 1e+20]"#);
     }
 

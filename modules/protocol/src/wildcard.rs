@@ -37,8 +37,8 @@ fn match_first_element(pattern: &str, c: char) -> Option<&str> {
     }
 }
 
-/// Parses a bracket expression from just after its `[`. Returns whether it is negated, its members, and the rest of the pattern; `None` if
-/// it is unclosed.
+/// Parses a bracket expression from just after its `[`. Returns whether it is negated, its members,
+/// and the rest of the pattern; `None` if it is unclosed.
 fn parse_set(text: &str) -> Option<(bool, &str, &str)> {
     let members = text.strip_prefix(['!', '^']);
     let (inverted, members) = (members.is_some(), members.unwrap_or(text));

@@ -54,9 +54,13 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.key.is_null() {
-        return Ok(Outcome::new().with("user", args.user.as_str()).with("key", Value::Null).with("state", args.state.word()));
+        return Ok(Outcome::new()
+            .with("user", args.user.as_str())
+            .with("key", Value::Null)
+            .with("state", args.state.word()));
     }
-    let is_address = ["http://", "https://", "file://"].iter().any(|scheme| args.key.starts_with(scheme));
+    let is_address =
+        ["http://", "https://", "file://"].iter().any(|scheme| args.key.starts_with(scheme));
     let given = match is_address {
         true => encoding::lossless(&host.download_from(&args.key, args.validate_certs)?),
         false => args.key.to_string(),
@@ -64,8 +68,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let lines = given.lines().map(str::trim).filter(|l| !l.is_empty() && !l.starts_with('#'));
     let keys = deduplicate(lines.map(|l| key(l, args)).collect::<Result<_, _>>()?);
     let user = host.accounts().user(&args.user)?.ok_or_else(|| {
-        Failure::new(format!("Failed to lookup user {}: there is no such user on this host", args.user))
-            .hint("create it first, with the module `user`")
+        Failure::new(format!(
+            "Failed to lookup user {}: there is no such user on this host",
+            args.user
+        ))
+        .hint("create it first, with the module `user`")
     })?;
     let file = match &args.path {
         Some(path) => host.expand_home(path),
@@ -77,20 +84,30 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let has_none = keys.is_empty() && args.state == State::Present;
     // Roles pass an empty list for users who have no key, so that is allowed. But a URL without
     // keys is the wrong URL, and an empty list must not lock anyone out.
-    if has_none && (is_address || args.exclusive && there.texts().any(|line| Key::parse(line).is_some())) {
+    if has_none
+        && (is_address || args.exclusive && there.texts().any(|line| Key::parse(line).is_some()))
+    {
         let from = if is_address {
             format!("what is at {} holds", without_password(&args.key))
         } else {
             "argument `key` of `authorized_key` holds".into()
         };
-        return Err(Failure::new(format!("{from} no key, though `state: present` says that there is one"))
-            .hint("is the list that it is made of empty? To remove keys, name them with `state: absent`")
-            .into());
+        return Err(Failure::new(format!(
+            "{from} no key, though `state: present` says that there is one"
+        ))
+        .hint(
+            "is the list that it is made of empty? To remove keys, name them with `state: absent`",
+        )
+        .into());
     }
     let text = there.whole();
     for key in keys.iter().filter(|_| args.state == State::Present) {
         let name = if key.comment.is_empty() { &key.content } else { &key.comment };
-        host.declare_part(&file, &text, &Part::new(PartKind::SshKey, &key.content, "SSH key", name))?;
+        host.declare_part(
+            &file,
+            &text,
+            &Part::new(PartKind::SshKey, &key.content, "SSH key", name),
+        )?;
     }
     let after = edit(there.clone(), &keys, args.state == State::Present, args.exclusive)?;
     if after != there || (args.state == State::Present && before.is_none()) {
@@ -117,7 +134,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Writes the keys file and, with `manage_dir`, creates its directory. Sets the owner and mode 0600
 /// if the file is new (`fresh`) or `manage_dir` is on.
-fn write(args: &Args, group: Option<String>, host: &mut Host, file: &Path, fresh: bool, text: Vec<u8>) -> Result<(), ModuleError> {
+fn write(
+    args: &Args,
+    group: Option<String>,
+    host: &mut Host,
+    file: &Path,
+    fresh: bool,
+    text: Vec<u8>,
+) -> Result<(), ModuleError> {
     let owned = |entry: Entry, mode: u32| Desired {
         entry: Some(entry),
         owner: Some(args.user.clone()),
@@ -129,7 +153,8 @@ fn write(args: &Args, group: Option<String>, host: &mut Host, file: &Path, fresh
     if args.manage_dir
         && let Some(folder) = file.parent()
     {
-        host.files().converge(folder, &Desired { follow: true, ..owned(Entry::Directory, 0o700) })?;
+        host.files()
+            .converge(folder, &Desired { follow: true, ..owned(Entry::Directory, 0o700) })?;
     }
     let content = Entry::File(Content::of(text));
     let desired = if fresh || args.manage_dir {
@@ -140,10 +165,12 @@ fn write(args: &Args, group: Option<String>, host: &mut Host, file: &Path, fresh
     host.files().converge(&PathBuf::from(file), &desired).map(|_| ())
 }
 
-/// Parses a public key line and applies the task's `key_options` and `comment`. Fails if the result would not be read back as the same key.
+/// Parses a public key line and applies the task's `key_options` and `comment`. Fails if the result
+/// would not be read back as the same key.
 fn key(line: &str, args: &Args) -> Result<Key, ModuleError> {
     let mut key = Key::parse(line).ok_or_else(|| {
-        Failure::new(format!("invalid key specified: {line}")).hint("a public key starts with its type, e.g. ssh-ed25519")
+        Failure::new(format!("invalid key specified: {line}"))
+            .hint("a public key starts with its type, e.g. ssh-ed25519")
     })?;
     if let Some(options) = &args.key_options {
         key.options = options.trim().to_string();
@@ -156,7 +183,10 @@ fn key(line: &str, args: &Args) -> Result<Key, ModuleError> {
     // sshd uses the first thing that looks like a key and treats the rest as its comment.
     match Key::parse(&key.text()).as_ref() == Some(&key) {
         true => Ok(key),
-        false => Err(lines::refused(&key.options, "may hold no blank outside of quotes: what follows would count as the key")),
+        false => Err(lines::refused(
+            &key.options,
+            "may hold no blank outside of quotes: what follows would count as the key",
+        )),
     }
 }
 
@@ -169,15 +199,25 @@ fn deduplicate(mut keys: Vec<Key>) -> Vec<Key> {
     keys
 }
 
-/// Returns the file's lines with `keys` added or updated if `present`, else removed. With `present` and `exclusive`, all other keys are
-/// removed.
-fn edit(mut lines: Lines, keys: &[Key], present: bool, exclusive: bool) -> Result<Lines, ModuleError> {
+/// Returns the file's lines with `keys` added or updated if `present`, else removed. With `present`
+/// and `exclusive`, all other keys are removed.
+fn edit(
+    mut lines: Lines,
+    keys: &[Key],
+    present: bool,
+    exclusive: bool,
+) -> Result<Lines, ModuleError> {
     let mut left: Vec<&Key> = keys.iter().collect();
     lines.retain(|line| {
-        let Some(known) = Key::parse(line).filter(|_| !line.trim_start().starts_with('#')) else { return true };
-        let Some(wanted) = keys.iter().find(|key| key.content == known.content) else { return !(present && exclusive) };
+        let Some(known) = Key::parse(line).filter(|_| !line.trim_start().starts_with('#')) else {
+            return true;
+        };
+        let Some(wanted) = keys.iter().find(|key| key.content == known.content) else {
+            return !(present && exclusive);
+        };
         // Drop duplicates. A changed key moves to the end of the file, like a new one.
-        let stays = present && known == *wanted && left.iter().any(|key| key.content == wanted.content);
+        let stays =
+            present && known == *wanted && left.iter().any(|key| key.content == wanted.content);
         left.retain(|key| !stays || key.content != wanted.content);
         stays
     });
@@ -191,7 +231,8 @@ fn edit(mut lines: Lines, keys: &[Key], present: bool, exclusive: bool) -> Resul
 mod tests {
     use super::*;
 
-    const FILE: &str = "# mine\nssh-rsa AAA me@x\nfrom=\"10.0.0.1, 10.0.0.2\",no-pty ssh-ed25519 BBB\n";
+    const FILE: &str =
+        "# mine\nssh-rsa AAA me@x\nfrom=\"10.0.0.1, 10.0.0.2\",no-pty ssh-ed25519 BBB\n";
 
     fn keys(text: &str) -> Vec<Key> {
         text.lines().map(|l| Key::parse(l).unwrap()).collect()
@@ -204,7 +245,10 @@ mod tests {
     #[test]
     fn what_is_written_reads_the_same() {
         let mut chance = crate::tests::bench::Chance(3);
-        let pieces = ["ssh-rsa", "sk-ssh-x", " ", "\t", "\"", "\\", "from=", ",", "AAAA", "#", "\u{e9}", "\u{2003}"];
+        let pieces = [
+            "ssh-rsa", "sk-ssh-x", " ", "\t", "\"", "\\", "from=", ",", "AAAA", "#", "\u{e9}",
+            "\u{2003}",
+        ];
         for _ in 0..5000 {
             let line = chance.text(&pieces, 12);
             if let Some(key) = Key::parse(&line) {
@@ -216,9 +260,15 @@ mod tests {
     #[test]
     fn keys_with_options() {
         let key = Key::parse("from=\"a b\",no-pty ssh-ed25519 BBB you and me").unwrap();
-        assert_eq!((key.options.as_str(), key.content.as_str(), key.comment.as_str()), ("from=\"a b\",no-pty", "BBB", "you and me"));
+        assert_eq!(
+            (key.options.as_str(), key.content.as_str(), key.comment.as_str()),
+            ("from=\"a b\",no-pty", "BBB", "you and me")
+        );
         let key = Key::parse(r#"command="say \"ssh-rsa X\"" ssh-rsa BBB"#).unwrap();
-        assert_eq!((key.options.as_str(), key.content.as_str()), (r#"command="say \"ssh-rsa X\"""#, "BBB"));
+        assert_eq!(
+            (key.options.as_str(), key.content.as_str()),
+            (r#"command="say \"ssh-rsa X\"""#, "BBB")
+        );
         assert_eq!(Key::parse("nonsense"), None);
     }
 
@@ -234,7 +284,10 @@ mod tests {
         };
         assert_eq!((changed("ssh-rsa AAA me"), changed("ssh-rsa BBB you")), (0, 1));
         assert_eq!((changed(&address), changed(&address)), (1, 0), "a file of the host");
-        let why = bench.failure(&MODULE, serde_json::json!({"user": "root", "key": "http://127.0.0.1:9/keys"}));
+        let why = bench.failure(
+            &MODULE,
+            serde_json::json!({"user": "root", "key": "http://127.0.0.1:9/keys"}),
+        );
         assert!(why.contains("refused"), "keys are fetched: {why}");
     }
 
@@ -243,12 +296,24 @@ mod tests {
         assert_eq!(edit(FILE, &keys("ssh-rsa AAA me@x"), true, false), FILE);
         let changed = FILE.replace("ssh-rsa AAA me@x\n", "") + "ssh-rsa AAA you\n";
         assert_eq!(edit(FILE, &keys("ssh-rsa AAA you"), true, false), changed);
-        assert_eq!(edit("ssh-rsa AAA x\n", &keys("ssh-rsa BBB y\nssh-rsa AAA z"), true, false), "ssh-rsa BBB y\nssh-rsa AAA z\n");
-        assert_eq!(edit(FILE, &keys("ssh-rsa CCC z"), true, false), format!("{FILE}ssh-rsa CCC z\n"));
-        assert_eq!(edit(FILE, &keys("ssh-ed25519 BBB"), false, false), "# mine\nssh-rsa AAA me@x\n");
+        assert_eq!(
+            edit("ssh-rsa AAA x\n", &keys("ssh-rsa BBB y\nssh-rsa AAA z"), true, false),
+            "ssh-rsa BBB y\nssh-rsa AAA z\n"
+        );
+        assert_eq!(
+            edit(FILE, &keys("ssh-rsa CCC z"), true, false),
+            format!("{FILE}ssh-rsa CCC z\n")
+        );
+        assert_eq!(
+            edit(FILE, &keys("ssh-ed25519 BBB"), false, false),
+            "# mine\nssh-rsa AAA me@x\n"
+        );
         assert_eq!(edit(FILE, &keys("ssh-rsa CCC z"), true, true), "# mine\nssh-rsa CCC z\n");
         assert_eq!(edit("", &keys("ssh-rsa CCC"), true, false), "ssh-rsa CCC\n");
-        assert_eq!(deduplicate(keys("ssh-rsa A 1\nssh-rsa B 2\nssh-rsa A 3")), keys("ssh-rsa B 2\nssh-rsa A 3"));
+        assert_eq!(
+            deduplicate(keys("ssh-rsa A 1\nssh-rsa B 2\nssh-rsa A 3")),
+            keys("ssh-rsa B 2\nssh-rsa A 3")
+        );
     }
 
     #[test]
@@ -259,11 +324,14 @@ mod tests {
         let file = format!("file://{}", bench.path("none.pub").display());
         for key in ["", "\n", "# nobody", "[]", &file] {
             for exclusive in [true, false] {
-                let given =
-                    serde_json::json!({"user": "root", "path": "/scratch/k", "key": key, "exclusive": exclusive, "manage_dir": false});
+                let given = serde_json::json!({"user": "root", "path": "/scratch/k", "key": key, "exclusive": exclusive, "manage_dir": false});
                 match exclusive || !matches!(key, "" | "\n" | "# nobody") {
                     true => _ = bench.failure(&MODULE, given),
-                    false => assert_eq!(bench.apply(&MODULE, given).1.len(), 0, "who adds none changes nothing"),
+                    false => assert_eq!(
+                        bench.apply(&MODULE, given).1.len(),
+                        0,
+                        "who adds none changes nothing"
+                    ),
                 }
                 assert_eq!(bench.read("k").as_deref(), Some("ssh-rsa AAA me\n"), "{key:?}");
             }
@@ -286,7 +354,10 @@ mod tests {
             let mut given = serde_json::json!({"user": "root", "path": "/scratch/k", "key": "ssh-rsa AAA me", "manage_dir": false});
             given[argument] = value.into();
             let why = bench.failure(&MODULE, given);
-            assert!(why.starts_with(&format!("argument `{argument}` of `authorized_key` ")), "{why}");
+            assert!(
+                why.starts_with(&format!("argument `{argument}` of `authorized_key` ")),
+                "{why}"
+            );
             assert_eq!(bench.read("k"), None);
         }
     }

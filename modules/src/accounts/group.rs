@@ -40,20 +40,27 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.state == State::Absent && super::cannot_exist(&args.name) {
-        return Ok(Outcome::new().with("name", args.name.as_str()).with("state", args.state.word()));
+        return Ok(Outcome::new()
+            .with("name", args.name.as_str())
+            .with("state", args.state.word()));
     }
     if args.name.is_empty() || args.name.starts_with('-') || args.name.contains([':', '/', '\n']) {
         return Err(ModuleError::failed(format!("`{}` cannot be the name of a group", args.name)));
     }
     if args.non_unique && args.gid.is_none() {
-        return Err(ModuleError::failed("non_unique is True but all of the following are missing: gid"));
+        return Err(ModuleError::failed(
+            "non_unique is True but all of the following are missing: gid",
+        ));
     }
     let ranges = [("gid_min", args.gid_min), ("gid_max", args.gid_max)];
     if let Some((name, _)) = ranges.iter().find(|(_, given)| args.local && given.is_some()) {
         return Err(ModuleError::failed(format!("'{name}' can not be used with 'local'")));
     }
     let number = |value: Option<u64>| {
-        value.map(u32::try_from).transpose().map_err(|_| ModuleError::failed("a group's number must be below 4294967296"))
+        value
+            .map(u32::try_from)
+            .transpose()
+            .map_err(|_| ModuleError::failed("a group's number must be below 4294967296"))
     };
     let desired = DesiredGroup {
         gid: number(args.gid)?,

@@ -58,29 +58,50 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let exists = host.files().stat_followed(&path)?.is_some();
     let shown = args.path.display();
     let mut lines = host.lines(&path)?;
-    let found = lines.texts().enumerate().find_map(|(at, line)| Some((at, line.split_once(':').filter(|(user, _)| *user == args.name)?.1)));
+    let found = lines.texts().enumerate().find_map(|(at, line)| {
+        Some((at, line.split_once(':').filter(|(user, _)| *user == args.name)?.1))
+    });
     let there = found.map(|(at, hash)| (at, hash.to_string()));
     if args.state == State::Absent {
         if !exists {
-            return Ok(Outcome::new().with("msg", format!("{shown} not present")).warn(format!("{shown} does not exist")));
+            return Ok(Outcome::new()
+                .with("msg", format!("{shown} not present"))
+                .warn(format!("{shown} does not exist")));
         }
         lines.retain(|line| line.split_once(':').is_none_or(|(user, _)| user != args.name));
-        let msg = if there.is_some() { format!("Remove {}", args.name) } else { format!("{} not present", args.name) };
+        let msg = if there.is_some() {
+            format!("Remove {}", args.name)
+        } else {
+            format!("{} not present", args.name)
+        };
         host.edit(&path, Content::of(lines.bytes()), args.desired(), false, None)?;
         return Ok(Outcome::new().with("msg", msg));
     }
     if !exists && !args.create {
         return Err(Failure::new(format!("Destination {shown} does not exist")).into());
     }
-    host.declare_part(&path, &lines.whole(), &Part::new(PartKind::Password, &args.name, "password of", &args.name))?;
+    host.declare_part(
+        &path,
+        &lines.whole(),
+        &Part::new(PartKind::Password, &args.name, "password of", &args.name),
+    )?;
     let msg = match (&args.password, &there) {
-        (None, None) => return Err(Failure::new("password is required when adding a new user").into()),
+        (None, None) => {
+            return Err(Failure::new("password is required when adding a new user").into());
+        }
         (None, Some(_)) => format!("{} already present", args.name),
-        (Some(password), Some((_, hash))) if password_matches(one(password)?, hash, host)? => format!("{} already present", args.name),
+        (Some(password), Some((_, hash))) if password_matches(one(password)?, hash, host)? => {
+            format!("{} already present", args.name)
+        }
         (Some(password), _) => {
             // Servers read a plaintext password only up to the first colon.
-            let password = if args.hash_scheme == Scheme::Plaintext { field(password, |c| c == ':')? } else { one(password)? };
-            let hash = hash_password(args.hash_scheme, password, &salt(&path, &args.name, host)?, host)?;
+            let password = if args.hash_scheme == Scheme::Plaintext {
+                field(password, |c| c == ':')?
+            } else {
+                one(password)?
+            };
+            let hash =
+                hash_password(args.hash_scheme, password, &salt(&path, &args.name, host)?, host)?;
             let line = format!("{}:{hash}", args.name);
             match &there {
                 Some((at, _)) => lines.set(*at, &line)?,
@@ -100,19 +121,32 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("msg", msg))
 }
 
-/// Derives a salt from the machine id, the file's path and the user name, so that a plan shows the hash that apply writes.
+/// Derives a salt from the machine id, the file's path and the user name, so that a plan shows the
+/// hash that apply writes.
 fn salt(path: &Path, name: &str, host: &mut Host) -> Result<String, ModuleError> {
     let machine = host.files().read(Path::new("/etc/machine-id"))?.unwrap_or_default();
     let mut digest = Sha256::new();
     digest.update(machine);
     digest.update(format!("\0{}\0{name}", path.display()));
-    Ok(STANDARD.encode(digest.finalize()).chars().filter(char::is_ascii_alphanumeric).take(8).collect())
+    Ok(STANDARD
+        .encode(digest.finalize())
+        .chars()
+        .filter(char::is_ascii_alphanumeric)
+        .take(8)
+        .collect())
 }
 
-fn hash_password(scheme: Scheme, password: &str, salt: &str, host: &mut Host) -> Result<String, ModuleError> {
+fn hash_password(
+    scheme: Scheme,
+    password: &str,
+    salt: &str,
+    host: &mut Host,
+) -> Result<String, ModuleError> {
     match scheme {
         Scheme::Plaintext => Ok(password.to_string()),
-        Scheme::Sha1 => Ok(format!("{{SHA}}{}", STANDARD.encode(Sha1::digest(password.as_bytes())))),
+        Scheme::Sha1 => {
+            Ok(format!("{{SHA}}{}", STANDARD.encode(Sha1::digest(password.as_bytes()))))
+        }
         Scheme::Apr => openssl_passwd("-apr1", password, salt, host),
         Scheme::Md5 => openssl_passwd("-1", password, salt, host),
         Scheme::Sha256 => openssl_passwd("-5", password, salt, host),
@@ -120,13 +154,24 @@ fn hash_password(scheme: Scheme, password: &str, salt: &str, host: &mut Host) ->
     }
 }
 
-/// Hashes a password with `openssl passwd` and the scheme option `flag`, passing the password on stdin.
-fn openssl_passwd(flag: &str, password: &str, salt: &str, host: &mut Host) -> Result<String, ModuleError> {
+/// Hashes a password with `openssl passwd` and the scheme option `flag`, passing the password on
+/// stdin.
+fn openssl_passwd(
+    flag: &str,
+    password: &str,
+    salt: &str,
+    host: &mut Host,
+) -> Result<String, ModuleError> {
     if !host.has_program("openssl") {
-        return Err(host.missing_program("openssl", "install the package `openssl`, or choose `hash_scheme: ldap_sha1`"));
+        return Err(host.missing_program(
+            "openssl",
+            "install the package `openssl`, or choose `hash_scheme: ldap_sha1`",
+        ));
     }
-    let command =
-        Command { stdin: Some(format!("{password}\n").into_bytes()), ..Command::new(["openssl", "passwd", flag, "-salt", salt, "-stdin"]) };
+    let command = Command {
+        stdin: Some(format!("{password}\n").into_bytes()),
+        ..Command::new(["openssl", "passwd", flag, "-salt", salt, "-stdin"])
+    };
     Ok(host.query(&command)?.require("cannot hash the password")?.text().trim().to_string())
 }
 
@@ -138,7 +183,9 @@ fn password_matches(password: &str, hash: &str, host: &mut Host) -> Result<bool,
     for (prefix, flag) in [("$apr1$", "-apr1"), ("$1$", "-1"), ("$5$", "-5"), ("$6$", "-6")] {
         if let Some(salt) = hash.strip_prefix(prefix).and_then(|rest| rest.split('$').next()) {
             // openssl cannot produce a hash with a custom number of rounds.
-            return Ok(!salt.starts_with("rounds=") && openssl_passwd(flag, password, salt, host)? == hash);
+            return Ok(
+                !salt.starts_with("rounds=") && openssl_passwd(flag, password, salt, host)? == hash
+            );
         }
     }
     Ok(!hash.starts_with('$') && hash == password)
@@ -154,22 +201,39 @@ mod tests {
     fn users_and_passwords() {
         let mut bench = Bench::new();
         let given = |user: &str, password: &str, scheme: &str| json!({"path": "/scratch/p", "name": user, "password": password, "hash_scheme": scheme});
-        for (n, scheme) in ["apr_md5_crypt", "sha256_crypt", "ldap_sha1", "plaintext"].iter().enumerate() {
+        for (n, scheme) in
+            ["apr_md5_crypt", "sha256_crypt", "ldap_sha1", "plaintext"].iter().enumerate()
+        {
             let (_, changes) = bench.law(&MODULE, given(&format!("u{n}"), "it's", scheme));
             assert_eq!(changes.len(), 1, "{scheme}");
             assert!(!format!("{changes:?}").contains("it's"), "no plan shows what is in the file");
-            assert!(bench.apply(&MODULE, given(&format!("u{n}"), "it's", "apr_md5_crypt")).1.is_empty(), "any hash that fits stays");
+            assert!(
+                bench.apply(&MODULE, given(&format!("u{n}"), "it's", "apr_md5_crypt")).1.is_empty(),
+                "any hash that fits stays"
+            );
         }
         let text = bench.read("p").unwrap();
-        assert!(text.starts_with("u0:$apr1$") && text.contains("\nu2:{SHA}") && text.ends_with("u3:it's\n"), "{text}");
+        assert!(
+            text.starts_with("u0:$apr1$")
+                && text.contains("\nu2:{SHA}")
+                && text.ends_with("u3:it's\n"),
+            "{text}"
+        );
         bench.law(&MODULE, given("u0", "other", "apr_md5_crypt"));
         assert_eq!(bench.read("p").unwrap().lines().count(), 4);
         bench.law(&MODULE, json!({"path": "/scratch/p", "name": "u1", "state": "absent"}));
         assert!(!bench.read("p").unwrap().contains("u1:"));
-        assert!(bench.failure(&MODULE, json!({"path": "/scratch/p", "name": "new"})).contains("password is required"));
         assert!(
             bench
-                .failure(&MODULE, json!({"path": "/scratch/none", "name": "a", "password": "b", "create": false}))
+                .failure(&MODULE, json!({"path": "/scratch/p", "name": "new"}))
+                .contains("password is required")
+        );
+        assert!(
+            bench
+                .failure(
+                    &MODULE,
+                    json!({"path": "/scratch/none", "name": "a", "password": "b", "create": false})
+                )
                 .contains("does not exist")
         );
         bench.failure(&MODULE, json!({"path": "/scratch/p", "name": "a:b", "password": "b"}));

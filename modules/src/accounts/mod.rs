@@ -8,7 +8,8 @@ pub mod pamd;
 pub mod sudoers;
 pub mod user;
 
-/// Returns true if no line of a passwd or group file can have this name, so that such an account is always absent.
+/// Returns true if no line of a passwd or group file can have this name, so that such an account is
+/// always absent.
 fn cannot_exist(name: &str) -> bool {
     name.is_empty() || name.contains([':', '\n'])
 }

@@ -69,7 +69,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         } else {
             "Value must be either 'unlimited', 'infinity' or '-1', all of which indicate no limit, or a limit of 0 or larger"
         };
-        return Err(Failure::new(format!("{message}. Refer to the manual pages for limits.conf for more details.")).into());
+        return Err(Failure::new(format!(
+            "{message}. Refer to the manual pages for limits.conf for more details."
+        ))
+        .into());
     }
     let path = host.resolve(&args.dest)?;
     if host.files().stat_followed(&path)?.is_none() {
@@ -84,13 +87,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Sets the task's limit in the file's lines, removing duplicates, and returns the resulting line.
 fn edit(args: &Args, lines: &mut Lines) -> Result<String, ModuleError> {
-    let (domain, kind, item) = (word(&args.domain)?, args.limit_type.word(), args.limit_item.word());
+    let (domain, kind, item) =
+        (word(&args.domain)?, args.limit_type.word(), args.limit_item.word());
     word(&args.value)?;
-    let comment = if args.comment.is_empty() { String::new() } else { format!("\t#{}", one(&args.comment)?) };
+    let comment =
+        if args.comment.is_empty() { String::new() } else { format!("\t#{}", one(&args.comment)?) };
     let line = |value: &str| format!("{domain}\t{kind}\t{item}\t{value}{comment}");
     let (mut said, mut at) = (None, 0);
     while let Some(old) = lines.text(at) {
-        let words: Vec<&str> = old.split('#').next().unwrap_or_default().split_ascii_whitespace().collect();
+        let words: Vec<&str> =
+            old.split('#').next().unwrap_or_default().split_ascii_whitespace().collect();
         let there = match words[..] {
             [whose, of, what, value] if (whose, of, what) == (domain, kind, item) => value,
             _ => {
@@ -104,7 +110,8 @@ fn edit(args: &Args, lines: &mut Lines) -> Result<String, ModuleError> {
             continue;
         }
         let value = value_to_write(args, there);
-        let new = if value == there && old.ends_with(&comment) { old.to_string() } else { line(value) };
+        let new =
+            if value == there && old.ends_with(&comment) { old.to_string() } else { line(value) };
         lines.set(at, &new)?;
         said = Some(new);
         at += 1;
@@ -120,11 +127,15 @@ fn edit(args: &Args, lines: &mut Lines) -> Result<String, ModuleError> {
     }
 }
 
-/// Returns the existing value `there` if `use_max` or `use_min` keeps it or both mean unlimited; otherwise the task's value.
+/// Returns the existing value `there` if `use_max` or `use_min` keeps it or both mean unlimited;
+/// otherwise the task's value.
 fn value_to_write<'a>(args: &'a Args, there: &'a str) -> &'a str {
-    let size = |value: &str| if is_unlimited(value) { i64::MAX } else { value.parse().unwrap_or(0) };
+    let size =
+        |value: &str| if is_unlimited(value) { i64::MAX } else { value.parse().unwrap_or(0) };
     let (wanted, now) = (size(&args.value), size(there));
-    let keeps = args.use_max && now >= wanted || args.use_min && now <= wanted || is_unlimited(there) && is_unlimited(&args.value);
+    let keeps = args.use_max && now >= wanted
+        || args.use_min && now <= wanted
+        || is_unlimited(there) && is_unlimited(&args.value);
     if keeps { there } else { &args.value }
 }
 
@@ -137,9 +148,16 @@ mod tests {
     use serde_json::json;
 
     fn edit(more: serde_json::Value, text: &str) -> String {
-        let given = merged(json!({"domain": "app", "limit_type": "-", "limit_item": "nofile", "value": "100"}), &more);
+        let given = merged(
+            json!({"domain": "app", "limit_type": "-", "limit_item": "nofile", "value": "100"}),
+            &more,
+        );
         let mut lines = Lines::read(text);
-        super::edit(&Args::parse("pam_limits", Value::from_json(&given).as_map().unwrap()).unwrap(), &mut lines).unwrap();
+        super::edit(
+            &Args::parse("pam_limits", Value::from_json(&given).as_map().unwrap()).unwrap(),
+            &mut lines,
+        )
+        .unwrap();
         lines.whole()
     }
 
@@ -147,15 +165,30 @@ mod tests {
     fn lines_of_the_file() {
         assert_eq!(edit(json!({}), ""), "app\t-\tnofile\t100\n");
         assert_eq!(edit(json!({}), "app - nofile 100 # x\n"), "app - nofile 100 # x\n");
-        assert_eq!(edit(json!({}), "# a\napp - nofile 7\napp - nofile 8\n# End of file\n"), "# a\napp\t-\tnofile\t100\n# End of file\n");
+        assert_eq!(
+            edit(json!({}), "# a\napp - nofile 7\napp - nofile 8\n# End of file\n"),
+            "# a\napp\t-\tnofile\t100\n# End of file\n"
+        );
         assert_eq!(edit(json!({}), "# End of file\n"), "# End of file\napp\t-\tnofile\t100\n");
         assert_eq!(edit(json!({}), "# End of file"), "# End of file\napp\t-\tnofile\t100\n");
         assert_eq!(edit(json!({}), "# a\r\n\r\n"), "# a\r\n\r\napp\t-\tnofile\t100\r\n");
         assert_eq!(edit(json!({"use_max": true}), "app - nofile 200\n"), "app - nofile 200\n");
-        assert_eq!(edit(json!({"use_max": true}), "app - nofile unlimited\n"), "app - nofile unlimited\n");
+        assert_eq!(
+            edit(json!({"use_max": true}), "app - nofile unlimited\n"),
+            "app - nofile unlimited\n"
+        );
         assert_eq!(edit(json!({"use_min": true}), "app - nofile 200\n"), "app\t-\tnofile\t100\n");
-        assert_eq!(edit(json!({"value": "-1"}), "app - nofile unlimited\n"), "app - nofile unlimited\n");
-        assert_eq!(edit(json!({"comment": "c"}), "app - nofile 100\n"), "app\t-\tnofile\t100\t#c\n");
-        assert_eq!(edit(json!({}), "#app - nofile 7\napp soft nofile 7\n"), "#app - nofile 7\napp soft nofile 7\napp\t-\tnofile\t100\n");
+        assert_eq!(
+            edit(json!({"value": "-1"}), "app - nofile unlimited\n"),
+            "app - nofile unlimited\n"
+        );
+        assert_eq!(
+            edit(json!({"comment": "c"}), "app - nofile 100\n"),
+            "app\t-\tnofile\t100\t#c\n"
+        );
+        assert_eq!(
+            edit(json!({}), "#app - nofile 7\napp soft nofile 7\n"),
+            "#app - nofile 7\napp soft nofile 7\napp\t-\tnofile\t100\n"
+        );
     }
 }

@@ -78,7 +78,13 @@ impl Rule {
         let mut words = words(text).into_iter();
         let kind = words.next().filter(|word| !word.starts_with('@'))?;
         let (control, module) = (words.next()?, words.next()?);
-        Some(Rule { kind, control, module, arguments: words.collect(), comment: comment.trim_end().to_string() })
+        Some(Rule {
+            kind,
+            control,
+            module,
+            arguments: words.collect(),
+            comment: comment.trim_end().to_string(),
+        })
     }
 
     /// Returns true if the rule has this type, control and module.
@@ -88,14 +94,17 @@ impl Rule {
 
     fn line(&self) -> String {
         let mut line = format!("{:<10} {} {}", self.kind, self.control, self.module);
-        for word in self.arguments.iter().chain(Some(&self.comment).filter(|comment| !comment.is_empty())) {
+        for word in
+            self.arguments.iter().chain(Some(&self.comment).filter(|comment| !comment.is_empty()))
+        {
             line.push(' ');
             line.push_str(word);
         }
         line
     }
 
-    /// Formats the rule as a line that ends with `end`. Fails if it would be parsed back as a different rule.
+    /// Formats the rule as a line that ends with `end`. Fails if it would be parsed back as a
+    /// different rule.
     fn written(&self, end: &str) -> Result<String, ModuleError> {
         let line = one(&self.line())?.to_string();
         match Rule::parse(&line).as_ref() == Some(self) {
@@ -133,7 +142,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ("new_control", adds && args.new_control.is_none()),
         ("new_module_path", adds && args.new_module_path.is_none()),
         ("new_type", adds && args.new_type.is_none()),
-        ("module_arguments", matches!(args.state, State::ArgsAbsent | State::ArgsPresent) && args.module_arguments.is_none()),
+        (
+            "module_arguments",
+            matches!(args.state, State::ArgsAbsent | State::ArgsPresent)
+                && args.module_arguments.is_none(),
+        ),
     ]
     .into_iter()
     .filter_map(|(name, is)| is.then_some(name))
@@ -148,10 +161,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let shown = args.path.join(&args.name);
     let path = host.resolve(&shown)?;
     let Some(before) = read_text(host, &path, &shown, "utf-8")? else {
-        return Err(Failure::new(format!("Unable to open/read PAM module file {}: there is no such file", shown.display())).into());
+        return Err(Failure::new(format!(
+            "Unable to open/read PAM module file {}: there is no such file",
+            shown.display()
+        ))
+        .into());
     };
     let (after, count) = edit_rules(args, &before)?;
-    let kept = host.edit(&path, Content::of(encoding::restored(&after)), Desired::default(), args.backup, None)?;
+    let kept = host.edit(
+        &path,
+        Content::of(encoding::restored(&after)),
+        Desired::default(),
+        args.backup,
+        None,
+    )?;
     let kept = kept.map_or_else(|| "".into(), |copy| host.copy_name(&copy));
     Ok(Outcome::new().with("change_count", count as i64).with("backupdest", kept))
 }
@@ -171,7 +194,8 @@ fn lines(text: &str) -> Vec<String> {
 /// Returns the edited file content and the number of rules changed.
 fn edit_rules(args: &Args, text: &str) -> Result<(String, usize), ModuleError> {
     args.module_arguments.iter().flatten().try_for_each(|text| one(text).map(drop))?;
-    let given: Vec<String> = args.module_arguments.iter().flatten().flat_map(|text| words(text)).collect();
+    let given: Vec<String> =
+        args.module_arguments.iter().flatten().flat_map(|text| words(text)).collect();
     // Always end lines with LF: PAM treats a carriage return as part of the last word.
     let (lines, end) = (lines(text), "\n");
     let rules: Vec<Option<Rule>> = lines.iter().map(|line| Rule::parse(line)).collect();
@@ -182,10 +206,15 @@ fn edit_rules(args: &Args, text: &str) -> Result<(String, usize), ModuleError> {
         arguments: given.clone(),
         comment: String::new(),
     };
-    let is_new = |rule: Option<&Rule>| rule.is_some_and(|rule| rule.is(&new.kind, &new.control, &new.module));
+    let is_new = |rule: Option<&Rule>| {
+        rule.is_some_and(|rule| rule.is(&new.kind, &new.control, &new.module))
+    };
     let (mut out, mut count) = (String::new(), 0);
     for (at, line) in lines.iter().enumerate() {
-        let Some(rule) = rules[at].as_ref().filter(|rule| rule.is(args.kind.word(), &args.control, &args.module_path)) else {
+        let Some(rule) = rules[at]
+            .as_ref()
+            .filter(|rule| rule.is(args.kind.word(), &args.control, &args.module_path))
+        else {
             out.push_str(line);
             continue;
         };
@@ -204,7 +233,11 @@ fn edit_rules(args: &Args, text: &str) -> Result<(String, usize), ModuleError> {
             State::Updated | State::ArgsAbsent | State::ArgsPresent => {
                 let changed = changed(args, rule, &given);
                 count += usize::from(changed != *rule);
-                out.push_str(&if changed == *rule { line.clone() } else { changed.written(end)? });
+                out.push_str(&if changed == *rule {
+                    line.clone()
+                } else {
+                    changed.written(end)?
+                });
             }
         }
     }
@@ -218,9 +251,19 @@ fn changed(args: &Args, rule: &Rule, given: &[String]) -> Rule {
     match args.state {
         State::ArgsAbsent => rule.arguments.retain(|word| !given.contains(word)),
         State::ArgsPresent => {
-            for word in given.iter().filter(|word| !rule.arguments.contains(word)).cloned().collect::<Vec<_>>() {
-                let name = word.split_once('=').filter(|_| !word.starts_with('[')).map(|(name, _)| format!("{name}="));
-                match name.and_then(|name| rule.arguments.iter_mut().find(|own| own.starts_with(&name))) {
+            for word in given
+                .iter()
+                .filter(|word| !rule.arguments.contains(word))
+                .cloned()
+                .collect::<Vec<_>>()
+            {
+                let name = word
+                    .split_once('=')
+                    .filter(|_| !word.starts_with('['))
+                    .map(|(name, _)| format!("{name}="));
+                match name
+                    .and_then(|name| rule.arguments.iter_mut().find(|own| own.starts_with(&name)))
+                {
                     Some(own) => *own = word,
                     None => rule.arguments.push(word),
                 }
@@ -251,11 +294,31 @@ mod tests {
     fn rules_change_and_the_rest_stays() {
         let unix = "auth\tsufficient pam_unix.so nullok try_first_pass # why\n";
         for (args, old, new, count) in [
-            (json!({"new_control": "required"}), unix, "auth       required pam_unix.so nullok try_first_pass # why\n", "1"),
+            (
+                json!({"new_control": "required"}),
+                unix,
+                "auth       required pam_unix.so nullok try_first_pass # why\n",
+                "1",
+            ),
             (json!({"new_control": "sufficient"}), "", "", "0"),
-            (json!({"module_arguments": "a b=c"}), unix, "auth       sufficient pam_unix.so a b=c # why\n", "1"),
-            (json!({"module_arguments": ""}), unix, "auth       sufficient pam_unix.so # why\n", "1"),
-            (json!({"module_arguments": ["[a b] c"]}), unix, "auth       sufficient pam_unix.so [a b] c # why\n", "1"),
+            (
+                json!({"module_arguments": "a b=c"}),
+                unix,
+                "auth       sufficient pam_unix.so a b=c # why\n",
+                "1",
+            ),
+            (
+                json!({"module_arguments": ""}),
+                unix,
+                "auth       sufficient pam_unix.so # why\n",
+                "1",
+            ),
+            (
+                json!({"module_arguments": ["[a b] c"]}),
+                unix,
+                "auth       sufficient pam_unix.so [a b] c # why\n",
+                "1",
+            ),
             (json!({"state": "absent"}), unix, "", "1"),
             (
                 json!({"state": "args_absent", "module_arguments": "nullok"}),
@@ -314,14 +377,20 @@ mod tests {
         assert!(returned(&outcome, "backupdest").contains("/f."));
         bench.law(&MODULE, of("after", "pam_b.so"));
         let text = bench.read("f").unwrap();
-        assert!(text.contains("auth       required pam_a.so x y\nauth\tsufficient pam_unix.so nullok"), "{text}");
+        assert!(
+            text.contains("auth       required pam_a.so x y\nauth\tsufficient pam_unix.so nullok"),
+            "{text}"
+        );
         assert!(text.contains("# why\nauth       required pam_b.so x y\npassword"), "{text}");
         assert_eq!(bench.apply(&MODULE, of("before", "pam_a.so")).1, []);
         let missing = bench.failure(
             &MODULE,
             json!({"path": "/scratch", "name": "f", "type": "auth", "control": "a", "module_path": "b", "state": "after"}),
         );
-        assert_eq!(missing, "state is after but all of the following are missing: new_control, new_module_path, new_type");
+        assert_eq!(
+            missing,
+            "state is after but all of the following are missing: new_control, new_module_path, new_type"
+        );
         let none = bench.failure(&MODULE, json!({"path": "/scratch", "name": "none", "type": "auth", "control": "a", "module_path": "b"}));
         assert!(none.starts_with("Unable to open/read PAM module file"), "{none}");
     }

@@ -58,7 +58,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(ModuleError::failed(format!("`{}` cannot be the name of a file", args.name)));
     }
     if args.state == State::Absent {
-        host.files().converge(&file, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
+        host.files()
+            .converge(&file, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
         return Ok(Outcome::new());
     }
     let rule = rule(args)?;
@@ -67,19 +68,27 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(host.missing_program("visudo", "install the package `sudo`"));
     }
     if there && args.validation != Validation::Absent {
-        host.files()
-            .validate(rule.as_bytes(), "visudo -c -f %s")
-            .map_err(|halt| halt.returning(format!("Failed to validate sudoers rule: {}", rule.trim_end())))?;
+        host.files().validate(rule.as_bytes(), "visudo -c -f %s").map_err(|halt| {
+            halt.returning(format!("Failed to validate sudoers rule: {}", rule.trim_end()))
+        })?;
     }
     let entry = Some(Entry::File(Content::of(rule.into_bytes())));
-    host.files().converge(&file, &Desired { entry, mode: Some(Mode::Bits(0o440)), ..Desired::default() })?;
+    host.files()
+        .converge(&file, &Desired { entry, mode: Some(Mode::Bits(0o440)), ..Desired::default() })?;
     let outcome = Outcome::new();
-    Ok(if args.name.contains('.') || args.name.ends_with('~') { outcome.warn(ignored_file_warning(&file)) } else { outcome })
+    Ok(if args.name.contains('.') || args.name.ends_with('~') {
+        outcome.warn(ignored_file_warning(&file))
+    } else {
+        outcome
+    })
 }
 
 /// Returns the warning that sudo skips this file because of its name.
 fn ignored_file_warning(file: &Path) -> String {
-    format!("sudo does not read {}: it leaves out files with a dot in their name, or `~` at its end", file.display())
+    format!(
+        "sudo does not read {}: it leaves out files with a dot in their name, or `~` at its end",
+        file.display()
+    )
 }
 
 /// Formats the rule as a sudoers line.
@@ -87,9 +96,16 @@ fn rule(args: &Args) -> Result<String, ModuleError> {
     // Whitespace would end the field, unless it is escaped or follows a comma in a list.
     let plain = |text: &str| -> Result<(), ModuleError> {
         let text = one(text)?.replace("\\\\", "").replace(", ", ",");
-        let ends = text.match_indices(|c: char| c.is_whitespace() || matches!(c, '=' | '(' | ')' | '#'));
-        match ends.into_iter().any(|(at, sign)| !(text[..at].ends_with('\\') || sign == "#" && at == 0)) {
-            true => Err(refused(&text, "has to be names alone: blanks and signs of sudoers(5) in them want a backslash")),
+        let ends =
+            text.match_indices(|c: char| c.is_whitespace() || matches!(c, '=' | '(' | ')' | '#'));
+        match ends
+            .into_iter()
+            .any(|(at, sign)| !(text[..at].ends_with('\\') || sign == "#" && at == 0))
+        {
+            true => Err(refused(
+                &text,
+                "has to be names alone: blanks and signs of sudoers(5) in them want a backslash",
+            )),
             false => Ok(()),
         }
     };
@@ -98,19 +114,31 @@ fn rule(args: &Args) -> Result<String, ModuleError> {
         .flatten()
         .try_for_each(|text| plain(text))?;
     let who = match (&args.user, &args.group) {
-        (Some(_), Some(_)) => return Err(ModuleError::failed("parameters are mutually exclusive: user|group")),
+        (Some(_), Some(_)) => {
+            return Err(ModuleError::failed("parameters are mutually exclusive: user|group"));
+        }
         (Some(user), None) => user.clone(),
         (None, Some(group)) => format!("%{group}"),
-        (None, None) => return Err(Failure::new("the rule is for nobody").hint("say for whom: `user` or `group`").into()),
+        (None, None) => {
+            return Err(Failure::new("the rule is for nobody")
+                .hint("say for whom: `user` or `group`")
+                .into());
+        }
     };
     let Some(commands) = args.commands.as_ref().filter(|commands| !commands.is_empty()) else {
-        return Err(ModuleError::failed("state is present but all of the following are missing: commands"));
+        return Err(ModuleError::failed(
+            "state is present but all of the following are missing: commands",
+        ));
     };
     commands.iter().try_for_each(|command| one(command).map(drop))?;
     let whom = args.runas.as_ref().map_or_else(String::new, |whom| format!("({whom})"));
     let tags = [(args.noexec, "NOEXEC:"), (args.nopassword, "NOPASSWD:"), (args.setenv, "SETENV:")];
     let tags: String = tags.into_iter().filter(|(on, _)| *on).map(|(_, tag)| tag).collect();
-    Ok(format!("{who} {}={whom}{tags} {}\n", args.host, commands.iter().map(|one| command(one)).collect::<Vec<_>>().join(", ")))
+    Ok(format!(
+        "{who} {}={whom}{tags} {}\n",
+        args.host,
+        commands.iter().map(|one| command(one)).collect::<Vec<_>>().join(", ")
+    ))
 }
 
 /// Escapes the characters in a command's arguments that would end the command: `#` starts a
@@ -119,7 +147,8 @@ fn rule(args: &Args) -> Result<String, ModuleError> {
 fn command(text: &str) -> String {
     // Tags and digests precede the program and contain colons that must not be escaped.
     let program = text.find(['/', '^']).or_else(|| text.find("sudoedit")).unwrap_or(text.len());
-    let (front, arguments) = text.split_at(text[program..].find(char::is_whitespace).map_or(text.len(), |at| program + at));
+    let (front, arguments) = text
+        .split_at(text[program..].find(char::is_whitespace).map_or(text.len(), |at| program + at));
     let mut out = front.to_string();
     for (at, sign) in arguments.char_indices() {
         let begins = |rest: &str| {
@@ -159,16 +188,24 @@ mod tests {
             bench.law(&MODULE, args);
             assert_eq!(bench.read("rule").as_deref(), Some(rule));
         }
-        for (argument, value) in
-            [("user", "bob ALL=(ALL) ALL #"), ("user", "bob\neve"), ("host", "web=ALL"), ("commands", "ls\neve ALL=ALL")]
-        {
+        for (argument, value) in [
+            ("user", "bob ALL=(ALL) ALL #"),
+            ("user", "bob\neve"),
+            ("host", "web=ALL"),
+            ("commands", "ls\neve ALL=ALL"),
+        ] {
             let mut args = json!({"name": "rule", "user": "bob", "commands": "ls", "sudoers_path": "/scratch"});
             args[argument] = value.into();
             let why = bench.failure(&MODULE, args);
             assert!(why.starts_with(&format!("argument `{argument}` of `sudoers` ")), "{why}");
         }
         assert!(
-            bench.failure(&MODULE, json!({"name": "r", "user": "bob", "commands": [], "sudoers_path": "/scratch"})).contains("commands")
+            bench
+                .failure(
+                    &MODULE,
+                    json!({"name": "r", "user": "bob", "commands": [], "sudoers_path": "/scratch"})
+                )
+                .contains("commands")
         );
         let nobody = json!({"name": "rule", "commands": "ALL", "sudoers_path": "/scratch"});
         assert_eq!(bench.failure(&MODULE, nobody), "the rule is for nobody");

@@ -112,7 +112,9 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.state == State::Absent && super::cannot_exist(&args.name) {
-        return Ok(Outcome::new().with("name", args.name.as_str()).with("state", args.state.word()));
+        return Ok(Outcome::new()
+            .with("name", args.name.as_str())
+            .with("state", args.state.word()));
     }
     if args.name.is_empty() || args.name.starts_with('-') || args.name.contains([':', '/', '\n']) {
         return Err(ModuleError::failed(format!("`{}` cannot be the name of a user", args.name)));
@@ -121,13 +123,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let named = Outcome::new().with("name", args.name.as_str()).with("state", args.state.word());
     if args.state == State::Absent {
         host.accounts().remove_user(&args.name, args.remove, args.force, args.local)?;
-        return Ok(if host.changed() { named.with("remove", args.remove).with("force", args.force) } else { named });
+        return Ok(if host.changed() {
+            named.with("remove", args.remove).with("force", args.force)
+        } else {
+            named
+        });
     }
     let existed = host.accounts().user(&args.name)?.is_some();
     // useradd(8) rejects `-Z` on hosts without SELinux.
     let unheeded = args.seuser.as_ref().filter(|_| !host.has_selinux());
     let seuser = args.seuser.clone().filter(|_| unheeded.is_none());
-    let user = host.accounts().converge_user(&args.name, &DesiredUser { seuser, ..desired(args)? })?;
+    let user =
+        host.accounts().converge_user(&args.name, &DesiredUser { seuser, ..desired(args)? })?;
     let mut outcome = with_warnings(args, outcome(args, named, &user, existed));
     if let Some(seuser) = unheeded {
         let why = "SELinux is not enabled on this system. The 'seuser' parameter will be ignored.";
@@ -142,19 +149,31 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some(value) => outcome.with(name, value),
         None => outcome.with_unknown(name),
     };
-    Ok(or_unknown(or_unknown(outcome, "ssh_public_key", key.public), "ssh_fingerprint", key.fingerprint))
+    Ok(or_unknown(
+        or_unknown(outcome, "ssh_public_key", key.public),
+        "ssh_fingerprint",
+        key.fingerprint,
+    ))
 }
 
-/// Fails if `local` is combined with `umask`, `uid_min` or `uid_max`, which the local tools do not support.
+/// Fails if `local` is combined with `umask`, `uid_min` or `uid_max`, which the local tools do not
+/// support.
 fn refuse_local(args: &Args) -> Result<(), ModuleError> {
-    let given = [("umask", args.umask.is_some()), ("uid_min", args.uid_min.is_some()), ("uid_max", args.uid_max.is_some())];
+    let given = [
+        ("umask", args.umask.is_some()),
+        ("uid_min", args.uid_min.is_some()),
+        ("uid_max", args.uid_max.is_some()),
+    ];
     match given.iter().find(|(_, given)| args.local && *given) {
-        Some((name, _)) => Err(Failure::new(format!("'{name}' can not be used with 'local'")).into()),
+        Some((name, _)) => {
+            Err(Failure::new(format!("'{name}' can not be used with 'local'")).into())
+        }
         None => Ok(()),
     }
 }
 
-/// Adds warnings to the outcome for a password that is not hashed, and for `append` without `groups`.
+/// Adds warnings to the outcome for a password that is not hashed, and for `append` without
+/// `groups`.
 fn with_warnings(args: &Args, outcome: Outcome) -> Outcome {
     let outcome = match &args.password {
         Some(password) if !is_hash(password) && !password.contains(GAP) => outcome.warn(
@@ -174,20 +193,24 @@ fn is_hash(password: &str) -> bool {
         return true;
     }
     let hash = password.trim_start_matches('!');
-    let allowed = |text: &str| text.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '.' | '/'));
+    let allowed =
+        |text: &str| text.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '.' | '/'));
     match hash.strip_prefix('$') {
         // The digest comes last; salts and parameters may contain other characters.
-        Some(parts) => parts.split('$').count() >= 3 && parts.rsplit('$').next().is_some_and(|last| last.len() >= 22 && allowed(last)),
+        Some(parts) => {
+            parts.split('$').count() >= 3
+                && parts.rsplit('$').next().is_some_and(|last| last.len() >= 22 && allowed(last))
+        }
         None => hash.len() == 13 && allowed(hash),
     }
 }
 
 /// Converts the argument `name` to a 32-bit user id; fails if it is out of range.
 fn number(name: &str, value: Option<i64>) -> Result<Option<u32>, ModuleError> {
-    value
-        .map(u32::try_from)
-        .transpose()
-        .map_err(|_| Failure::new(format!("argument `{name}` of `user` must be a number from 0 to 4294967295")).into())
+    value.map(u32::try_from).transpose().map_err(|_| {
+        Failure::new(format!("argument `{name}` of `user` must be a number from 0 to 4294967295"))
+            .into()
+    })
 }
 
 fn path(path: Option<&PathBuf>) -> Option<String> {
@@ -212,7 +235,11 @@ fn desired(args: &Args) -> Result<DesiredUser, ModuleError> {
         password_on_create_only: args.update_password == UpdatePassword::OnCreate,
         locked: args.password_lock,
         expires: args.expires,
-        ageing: Ageing { least: args.password_expire_min, most: args.password_expire_max, warn: args.password_expire_warn },
+        ageing: Ageing {
+            least: args.password_expire_min,
+            most: args.password_expire_max,
+            warn: args.password_expire_warn,
+        },
         inactive: args.password_expire_account_disable,
         system: args.system,
         range: (number("uid_min", args.uid_min)?, number("uid_max", args.uid_max)?),
@@ -221,14 +248,21 @@ fn desired(args: &Args) -> Result<DesiredUser, ModuleError> {
     })
 }
 
-/// Builds the description of the user's SSH key pair from the `ssh_key_*` arguments and their defaults.
+/// Builds the description of the user's SSH key pair from the `ssh_key_*` arguments and their
+/// defaults.
 fn key(args: &Args) -> KeyPair {
     let nodename = rustix::system::uname().nodename().to_string_lossy().into_owned();
     KeyPair {
-        file: args.ssh_key_file.clone().unwrap_or_else(|| format!(".ssh/id_{}", args.ssh_key_type).into()),
+        file: args
+            .ssh_key_file
+            .clone()
+            .unwrap_or_else(|| format!(".ssh/id_{}", args.ssh_key_type).into()),
         kind: args.ssh_key_type.clone(),
         bits: args.ssh_key_bits.unwrap_or(0),
-        comment: args.ssh_key_comment.clone().unwrap_or_else(|| format!("engine-generated on {nodename}")),
+        comment: args
+            .ssh_key_comment
+            .clone()
+            .unwrap_or_else(|| format!("engine-generated on {nodename}")),
         passphrase: args.ssh_key_passphrase.clone(),
         force: args.force,
     }
@@ -237,16 +271,24 @@ fn key(args: &Args) -> KeyPair {
 /// Adds the user's return values to the outcome `named`. `existed` is true if the account existed
 /// before the task.
 fn outcome(args: &Args, named: Outcome, user: &User, existed: bool) -> Outcome {
-    let outcome =
-        named.with("comment", user.entry.comment.as_str()).with("home", user.entry.home.as_str()).with("shell", user.entry.shell.as_str());
+    let outcome = named
+        .with("comment", user.entry.comment.as_str())
+        .with("home", user.entry.home.as_str())
+        .with("shell", user.entry.shell.as_str());
     let outcome = match existed {
         true => outcome.with("append", args.append).with("move_home", args.move_home),
         false => outcome.with("create_home", args.create_home).with("system", args.system),
     };
     // Report the account's actual groups, not the requested ones.
     let outcome = outcome.with("groups", user.groups.join(","));
-    let outcome = if args.password.is_some() { outcome.with("password", "NOT_LOGGING_PASSWORD") } else { outcome };
-    let number = |planned: bool, name: &str, number: u32| if planned { Value::unknown(name) } else { number.into() };
+    let outcome = if args.password.is_some() {
+        outcome.with("password", "NOT_LOGGING_PASSWORD")
+    } else {
+        outcome
+    };
+    let number = |planned: bool, name: &str, number: u32| {
+        if planned { Value::unknown(name) } else { number.into() }
+    };
     let uid = number(user.planned, "uid", user.entry.uid);
     outcome.with("uid", uid).with("group", number(user.planned_group, "group", user.entry.gid))
 }
@@ -279,7 +321,8 @@ mod tests {
     fn local_programs_know_no_ranges_and_no_umask() {
         let mut bench = Bench::new();
         for argument in ["umask", "uid_min", "uid_max"] {
-            let message = bench.failure(&MODULE, json!({"name": "no-such-user", "local": true, argument: 70}));
+            let message = bench
+                .failure(&MODULE, json!({"name": "no-such-user", "local": true, argument: 70}));
             assert_eq!(message, format!("'{argument}' can not be used with 'local'"));
         }
     }
@@ -292,7 +335,11 @@ mod tests {
         assert_eq!(ran.changes.len(), 1, "{:?}", ran.changes);
         assert_eq!(ran.result.expect("planned").warnings.len(), 1);
         assert_eq!(bench.run(false, &MODULE, args).changes, Vec::new());
-        let ran = bench.run(false, &MODULE, json!({"name": "engine-no-such-user", "password_expire_max": 10, "expires": -1}));
+        let ran = bench.run(
+            false,
+            &MODULE,
+            json!({"name": "engine-no-such-user", "password_expire_max": 10, "expires": -1}),
+        );
         let fields: Vec<&str> = ran.changes[0].fields.iter().map(|f| f.name.as_str()).collect();
         assert_eq!(fields, ["expires", "password_expire_max"]);
     }
@@ -300,13 +347,23 @@ mod tests {
     #[test]
     fn no_field_of_an_account_holds_another() {
         let mut bench = crate::tests::bench::Bench::new();
-        for (argument, value) in
-            [("password", "$6$a$b\nroot:$6$a$b"), ("password", "a:b"), ("comment", "a:0:0"), ("shell", "/bin/sh\nx"), ("home", "/h:")]
-        {
+        for (argument, value) in [
+            ("password", "$6$a$b\nroot:$6$a$b"),
+            ("password", "a:b"),
+            ("comment", "a:0:0"),
+            ("shell", "/bin/sh\nx"),
+            ("home", "/h:"),
+        ] {
             let mut args = serde_json::json!({"name": "engine-no-such-user"});
             args[argument] = value.into();
-            let Err(ModuleError::Failed(failure)) = bench.run(false, &MODULE, args).result else { panic!("{argument}") };
-            assert!(failure.message.starts_with(&format!("argument `{argument}` of `user` ")), "{}", failure.message);
+            let Err(ModuleError::Failed(failure)) = bench.run(false, &MODULE, args).result else {
+                panic!("{argument}")
+            };
+            assert!(
+                failure.message.starts_with(&format!("argument `{argument}` of `user` ")),
+                "{}",
+                failure.message
+            );
         }
     }
 }

@@ -63,9 +63,12 @@ struct ContentCache {
 }
 
 impl ContentCache {
-    /// Caches content by its digest, evicting the oldest beyond `CACHE_BYTES` bytes. Content over half that size is not cached.
+    /// Caches content by its digest, evicting the oldest beyond `CACHE_BYTES` bytes. Content over
+    /// half that size is not cached.
     fn keep(&mut self, hash: &str, content: &LargeContent) {
-        if content.len() > CACHE_BYTES / 2 || self.contents.insert(hash.to_string(), content.clone()).is_some() {
+        if content.len() > CACHE_BYTES / 2
+            || self.contents.insert(hash.to_string(), content.clone()).is_some()
+        {
             return;
         }
         self.order.push_back(hash.to_string());
@@ -73,7 +76,10 @@ impl ContentCache {
         while self.size > CACHE_BYTES
             && let Some(oldest) = self.order.pop_front()
         {
-            self.size -= self.contents.remove(&oldest).map_or(0, |content| content.len() + ENTRY_OVERHEAD_BYTES);
+            self.size -= self
+                .contents
+                .remove(&oldest)
+                .map_or(0, |content| content.len() + ENTRY_OVERHEAD_BYTES);
         }
     }
 }
@@ -88,10 +94,14 @@ struct Prefetch {
 }
 
 impl Prefetch {
-    /// Returns how many blobs to prefetch next: four times as many, from 1 up to `MAX_PREFETCH`, if at
-    /// least half of the last batch was used; otherwise none.
+    /// Returns how many blobs to prefetch next: four times as many, from 1 up to `MAX_PREFETCH`, if
+    /// at least half of the last batch was used; otherwise none.
     fn next(&mut self) -> usize {
-        self.count = if self.unused.len() * 2 <= self.asked { (self.count * 4).clamp(1, MAX_PREFETCH) } else { 0 };
+        self.count = if self.unused.len() * 2 <= self.asked {
+            (self.count * 4).clamp(1, MAX_PREFETCH)
+        } else {
+            0
+        };
         (self.asked, self.unused) = (0, HashSet::new());
         self.count
     }
@@ -99,7 +109,13 @@ impl Prefetch {
 
 impl Contents {
     pub(super) fn new(asks: Sender<Event>, pieces: Receiver<Piece>) -> Contents {
-        Contents { asks, pieces, kept: ContentCache::default(), along: None, ahead: Prefetch::default() }
+        Contents {
+            asks,
+            pieces,
+            kept: ContentCache::default(),
+            along: None,
+            ahead: Prefetch::default(),
+        }
     }
 
     /// Returns content from the cache, first fetching it in a batch if it is the next small file of
@@ -112,12 +128,15 @@ impl Contents {
         Ok(self.kept.contents.get(hash).cloned())
     }
 
-    /// Fetches the content `hash` into the cache together with the small files that follow it in the current listing, to save round trips.
-    /// Does nothing unless it is the listing's next entry and small.
+    /// Fetches the content `hash` into the cache together with the small files that follow it in
+    /// the current listing, to save round trips. Does nothing unless it is the listing's next entry
+    /// and small.
     fn receive_small(&mut self, hash: &str) -> Result<(), ModuleError> {
         let Some((listing, left)) = &self.along else { return Ok(()) };
         let small = |listed: Result<Listed<'_>, _>| match listed {
-            Ok(Listed { kind: ListedKind::File { hash, size }, .. }) if size <= SMALL => Some((hash.to_string(), size as usize)),
+            Ok(Listed { kind: ListedKind::File { hash, size }, .. }) if size <= SMALL => {
+                Some((hash.to_string(), size as usize))
+            }
             _ => None,
         };
         let mut entries = listing.last(*left);
@@ -130,16 +149,23 @@ impl Contents {
             if wanted.len() > most || size > PIECE {
                 break;
             }
-            if !self.kept.contents.contains_key(&next) && !self.ahead.unused.contains(&next) && next != hash {
+            if !self.kept.contents.contains_key(&next)
+                && !self.ahead.unused.contains(&next)
+                && next != hash
+            {
                 self.ahead.unused.insert(next.clone());
                 wanted.push(next);
             }
         }
         self.ahead.asked = wanted.len() - 1;
-        self.asks.send(Event::say(FromAgent::NeedSmallBlobs(wanted))).map_err(|_| connection_lost())?;
+        self.asks
+            .send(Event::say(FromAgent::NeedSmallBlobs(wanted)))
+            .map_err(|_| connection_lost())?;
         loop {
             // Anything else is left over from an abandoned transfer.
-            let Data::Small(all) = self.pieces.recv().map_err(|_| connection_lost())?.data else { continue };
+            let Data::Small(all) = self.pieces.recv().map_err(|_| connection_lost())?.data else {
+                continue;
+            };
             for SmallBlob { hash, data } in all {
                 // A blob that arrived damaged is requested again separately.
                 if digest::content(&data) == hash {
@@ -151,8 +177,15 @@ impl Contents {
     }
 
     /// Requests content and writes it as it arrives.
-    fn receive(&mut self, hash: &str, most: u64, into: &mut dyn Write) -> Result<Arrived, ModuleError> {
-        self.asks.send(Event::say(FromAgent::NeedBlob { hash: hash.to_string(), most })).map_err(|_| connection_lost())?;
+    fn receive(
+        &mut self,
+        hash: &str,
+        most: u64,
+        into: &mut dyn Write,
+    ) -> Result<Arrived, ModuleError> {
+        self.asks
+            .send(Event::say(FromAgent::NeedBlob { hash: hash.to_string(), most }))
+            .map_err(|_| connection_lost())?;
         let (mut naming, mut written) = (Naming::default(), Ok(()));
         loop {
             let piece = self.pieces.recv().map_err(|_| connection_lost())?;
@@ -162,14 +195,20 @@ impl Contents {
                 Data::Bytes(data, last) => {
                     // After a write error, the remaining chunks are already in flight and must
                     // still be read.
-                    written = written.and_then(|()| naming.write_all(&data)).and_then(|()| into.write_all(&data));
+                    written = written
+                        .and_then(|()| naming.write_all(&data))
+                        .and_then(|()| into.write_all(&data));
                     if last {
                         break;
                     }
                 }
                 Data::Much(size) => return Ok(Arrived::Much(size)),
                 Data::Small(_) | Data::Packages(_) => {}
-                Data::None(why) => return Err(ModuleError::failed(format!("the content of the file cannot be had: {why}"))),
+                Data::None(why) => {
+                    return Err(ModuleError::failed(format!(
+                        "the content of the file cannot be had: {why}"
+                    )));
+                }
             }
         }
         if let Err(e) = written {
@@ -177,9 +216,11 @@ impl Contents {
         }
         let found = naming.name();
         if found != hash {
-            return Err(Failure::new(format!("the content of the file arrived damaged: its digest is {found}, not {hash}"))
-                .hint("did the file change on the controller while it was sent? Run again")
-                .into());
+            return Err(Failure::new(format!(
+                "the content of the file arrived damaged: its digest is {found}, not {hash}"
+            ))
+            .hint("did the file change on the controller while it was sent? Run again")
+            .into());
         }
         Ok(Arrived::Whole)
     }
@@ -202,10 +243,15 @@ enum Arrived {
 
 impl Blobs for Contents {
     fn fetch(&mut self, hash: &str) -> Result<LargeContent, ModuleError> {
-        self.fetch_at_most(hash, u64::MAX)?.map_err(|size| ModuleError::failed(format!("{size} bytes are too many")))
+        self.fetch_at_most(hash, u64::MAX)?
+            .map_err(|size| ModuleError::failed(format!("{size} bytes are too many")))
     }
 
-    fn fetch_at_most(&mut self, hash: &str, most: u64) -> Result<Result<LargeContent, u64>, ModuleError> {
+    fn fetch_at_most(
+        &mut self,
+        hash: &str,
+        most: u64,
+    ) -> Result<Result<LargeContent, u64>, ModuleError> {
         if let Some(content) = self.kept(hash)? {
             return Ok(Ok(content));
         }
@@ -216,13 +262,18 @@ impl Blobs for Contents {
             Arrived::Much(size) => return Ok(Err(size)),
         };
         let content = gathered.map_err(|e| {
-            Failure::new(format!("the content of the file cannot be kept on this host: {e}")).hint("is there room in /var/tmp?")
+            Failure::new(format!("the content of the file cannot be kept on this host: {e}"))
+                .hint("is there room in /var/tmp?")
         })?;
         self.kept.keep(hash, &content);
         Ok(Ok(content))
     }
 
-    fn fetch_into(&mut self, hash: &str, into: &mut dyn Write) -> Result<io::Result<()>, ModuleError> {
+    fn fetch_into(
+        &mut self,
+        hash: &str,
+        into: &mut dyn Write,
+    ) -> Result<io::Result<()>, ModuleError> {
         if let Some(content) = self.kept(hash)? {
             return Ok(into.write_all(&content));
         }
@@ -252,8 +303,10 @@ impl Blobs for Contents {
     }
 
     fn request_approval(&mut self, request: u64, changes: Vec<Change>) -> bool {
-        let messages =
-            [FromAgent::Changes { id: request, after: 0, changes }, FromAgent::NeedBlob { hash: APPROVAL.into(), most: u64::MAX }];
+        let messages = [
+            FromAgent::Changes { id: request, after: 0, changes },
+            FromAgent::NeedBlob { hash: APPROVAL.into(), most: u64::MAX },
+        ];
         if messages.into_iter().any(|message| self.asks.send(Event::say(message)).is_err()) {
             return false;
         }
@@ -263,12 +316,19 @@ impl Blobs for Contents {
     }
 
     fn later_packages(&mut self) -> Vec<String> {
-        if self.asks.send(Event::say(FromAgent::NeedBlob { hash: LATER_PACKAGES.into(), most: u64::MAX })).is_err() {
+        if self
+            .asks
+            .send(Event::say(FromAgent::NeedBlob { hash: LATER_PACKAGES.into(), most: u64::MAX }))
+            .is_err()
+        {
             return Vec::new();
         }
         // Anything else is left over from an abandoned transfer.
-        match self.pieces.iter().find(|piece| piece.hash == LATER_PACKAGES).map(|piece| piece.data) {
-            Some(Data::Bytes(names, _)) => String::from_utf8_lossy(&names).lines().map(str::to_owned).collect(),
+        match self.pieces.iter().find(|piece| piece.hash == LATER_PACKAGES).map(|piece| piece.data)
+        {
+            Some(Data::Bytes(names, _)) => {
+                String::from_utf8_lossy(&names).lines().map(str::to_owned).collect()
+            }
             _ => Vec::new(),
         }
     }
@@ -280,9 +340,9 @@ pub(super) struct Brought(pub(super) Vec<background::Content>);
 impl Blobs for Brought {
     fn fetch(&mut self, hash: &str) -> Result<LargeContent, ModuleError> {
         let found = self.0.iter().find(|content| content.hash == hash);
-        found
-            .map(|content| content.data.clone().into())
-            .ok_or_else(|| ModuleError::failed("a task in the background has no more file content with it"))
+        found.map(|content| content.data.clone().into()).ok_or_else(|| {
+            ModuleError::failed("a task in the background has no more file content with it")
+        })
     }
 }
 
@@ -295,13 +355,20 @@ mod tests {
 
     /// Fetches the files of a listing, of which `damaged` is corrupted the first time. Returns the
     /// numbers of batch requests and of single requests.
-    fn count_requests(texts: &[String], wanted: impl Fn(usize) -> bool, damaged: Option<usize>) -> (usize, usize) {
+    fn count_requests(
+        texts: &[String],
+        wanted: impl Fn(usize) -> bool,
+        damaged: Option<usize>,
+    ) -> (usize, usize) {
         let (asks, asked) = channel();
         let (send, pieces) = sync_channel(PIECES);
-        let known: HashMap<String, Vec<u8>> =
-            texts.iter().map(|text| (digest::content(text.as_bytes()), text.clone().into_bytes())).collect();
+        let known: HashMap<String, Vec<u8>> = texts
+            .iter()
+            .map(|text| (digest::content(text.as_bytes()), text.clone().into_bytes()))
+            .collect();
         let mut listing = ListingBuilder::default();
-        let hashes: Vec<String> = texts.iter().map(|text| digest::content(text.as_bytes())).collect();
+        let hashes: Vec<String> =
+            texts.iter().map(|text| digest::content(text.as_bytes())).collect();
         for (text, hash) in texts.iter().zip(&hashes) {
             let kind = ListedKind::File { hash, size: text.len() as u64 };
             listing.add(&Listed { path: PathBuf::from(&hash[..9]), mode: 0o644, kind });
@@ -313,8 +380,17 @@ mod tests {
                 match *message {
                     FromAgent::NeedSmallBlobs(all) => {
                         several += 1;
-                        let wrong = |hash: &String| if damaged.as_ref() == Some(hash) { b"wrong".to_vec() } else { known[hash].clone() };
-                        let all = all.into_iter().map(|hash| SmallBlob { data: wrong(&hash), hash }).collect();
+                        let wrong = |hash: &String| {
+                            if damaged.as_ref() == Some(hash) {
+                                b"wrong".to_vec()
+                            } else {
+                                known[hash].clone()
+                            }
+                        };
+                        let all = all
+                            .into_iter()
+                            .map(|hash| SmallBlob { data: wrong(&hash), hash })
+                            .collect();
                         send.send(Piece { hash: String::new(), data: Data::Small(all) }).unwrap();
                     }
                     FromAgent::NeedBlob { hash, .. } => {
@@ -353,11 +429,15 @@ mod tests {
 
     #[test]
     fn the_oldest_contents_make_room() {
-        let (mut kept, content) = (ContentCache::default(), LargeContent::from(vec![0; CACHE_BYTES / 4]));
+        let (mut kept, content) =
+            (ContentCache::default(), LargeContent::from(vec![0; CACHE_BYTES / 4]));
         for name in ["a", "b", "c", "d", "a"] {
             kept.keep(name, &content);
         }
-        assert_eq!((kept.order.len(), kept.contents.len(), kept.size), (3, 3, 3 * (content.len() + ENTRY_OVERHEAD_BYTES)));
+        assert_eq!(
+            (kept.order.len(), kept.contents.len(), kept.size),
+            (3, 3, 3 * (content.len() + ENTRY_OVERHEAD_BYTES))
+        );
         assert!(!kept.contents.contains_key("b") && kept.contents.contains_key("a"));
     }
 }

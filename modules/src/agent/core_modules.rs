@@ -39,8 +39,15 @@ pub(super) fn find(name: &str) -> Option<&'static Module> {
 /// Returns true if the core agent can handle a request. It cannot download anything, so an argument
 /// with a URL needs the full agent.
 pub(super) fn suffice(request: &Request) -> bool {
-    let has_address = request.args.values().filter_map(|value| value.reveal().as_str()).any(|text| text.contains("://"));
-    request.undo.is_none() && !host::ledger::needs_full_agent(request) && find(&request.module).is_some() && !has_address
+    let has_address = request
+        .args
+        .values()
+        .filter_map(|value| value.reveal().as_str())
+        .any(|text| text.contains("://"));
+    request.undo.is_none()
+        && !host::ledger::needs_full_agent(request)
+        && find(&request.module).is_some()
+        && !has_address
 }
 
 #[cfg(test)]
@@ -58,7 +65,11 @@ mod tests {
             (host::processes::background::STARTER, "a", false),
         ] {
             let args = [("deb".into(), argument.into())].into_iter().collect();
-            assert_eq!(suffice(&Request { module: module.into(), args, ..Request::default() }), expected, "{module} {argument}");
+            assert_eq!(
+                suffice(&Request { module: module.into(), args, ..Request::default() }),
+                expected,
+                "{module} {argument}"
+            );
         }
     }
 

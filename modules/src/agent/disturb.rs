@@ -30,7 +30,9 @@ pub(crate) fn disturb(find: Find, task: &Task, host: &mut Host) -> Result<(), Mo
     }
     if matches!(module, "copy" | "get_url" | "assemble" | "file") {
         let made = task.resources.iter().filter(|resource| resource.made && !resource.absent);
-        return made.rev().try_for_each(|resource| disturb_path(resource, WHOLE_CONTENT_MODULES.contains(&module), host));
+        return made.rev().try_for_each(|resource| {
+            disturb_path(resource, WHOLE_CONTENT_MODULES.contains(&module), host)
+        });
     }
     remove(find, task, host)
 }
@@ -39,12 +41,19 @@ pub(crate) fn disturb(find: Find, task: &Task, host: &mut Host) -> Result<(), Mo
 fn remove(find: Find, task: &Task, host: &mut Host) -> Result<(), ModuleError> {
     let args = task.args.as_ref().map(Value::from_json).and_then(|args| args.as_map().cloned());
     let has_created = task.resources.iter().any(|resource| resource.made && !resource.absent);
-    let Some((module, mut args)) = find(&task.module).zip(args).filter(|_| has_created) else { return Ok(()) };
+    let Some((module, mut args)) = find(&task.module).zip(args).filter(|_| has_created) else {
+        return Ok(());
+    };
     let (argument, value) = match module.name {
         // The line may have replaced another one.
-        "lineinfile" if ["regexp", "search_string", "regex"].iter().any(|name| args.contains_key(*name)) => return Ok(()),
-        "apt_repository" | "authorized_key" | "blockinfile" | "cron" | "deb822_repository" | "docker_container" | "firewall"
-        | "htpasswd" | "iptables" | "known_hosts" | "lineinfile" | "systemd_unit" | "yum_repository" => ("state", "absent"),
+        "lineinfile"
+            if ["regexp", "search_string", "regex"].iter().any(|name| args.contains_key(*name)) =>
+        {
+            return Ok(());
+        }
+        "apt_repository" | "authorized_key" | "blockinfile" | "cron" | "deb822_repository"
+        | "docker_container" | "firewall" | "htpasswd" | "iptables" | "known_hosts"
+        | "lineinfile" | "systemd_unit" | "yum_repository" => ("state", "absent"),
         "firewalld" => ("state", "disabled"),
         "ufw" => ("delete", "true"),
         _ => return Ok(()),
@@ -55,7 +64,12 @@ fn remove(find: Find, task: &Task, host: &mut Host) -> Result<(), ModuleError> {
 
 /// Stops a service that the task starts, and disables it if the task enables it.
 fn stop(find: Find, task: &Task, host: &mut Host) -> Result<(), ModuleError> {
-    let args = task.args.as_ref().map(Value::from_json).and_then(|args| args.as_map().cloned()).unwrap_or_default();
+    let args = task
+        .args
+        .as_ref()
+        .map(Value::from_json)
+        .and_then(|args| args.as_map().cloned())
+        .unwrap_or_default();
     let mut other: Map = args
         .iter()
         .filter(|(name, _)| matches!(name.as_str(), Some("name" | "service" | "scope")))
@@ -81,7 +95,11 @@ fn disturb_path(resource: &Resource, whole: bool, host: &mut Host) -> Result<(),
             Entry::File(Content::of([&text[..], b"disturbed\n"].concat()))
         }
         Some(FileKind::File | FileKind::Link) => Entry::Absent,
-        Some(FileKind::Directory) if host.files().list(path)?.is_none_or(|names| names.is_empty()) => Entry::Absent,
+        Some(FileKind::Directory)
+            if host.files().list(path)?.is_none_or(|names| names.is_empty()) =>
+        {
+            Entry::Absent
+        }
         _ => return Ok(()),
     };
     host.files().converge(path, &Desired { entry: Some(entry), ..Desired::default() }).map(|_| ())

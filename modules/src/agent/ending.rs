@@ -34,10 +34,12 @@ pub(super) fn listen() {
     }
 }
 
-/// Starts a thread that, on SIGHUP or SIGTERM, kills the running program and exits. If that program must not be interrupted, it reports a
-/// lost connection instead, so that it can finish.
+/// Starts a thread that, on SIGHUP or SIGTERM, kills the running program and exits. If that program
+/// must not be interrupted, it reports a lost connection instead, so that it can finish.
 pub(super) fn watch(children: &Arc<Children>, events: &Sender<Event>) {
-    let Some(mut asked) = SIGNAL_PIPE.lock().unwrap_or_else(PoisonError::into_inner).take() else { return };
+    let Some(mut asked) = SIGNAL_PIPE.lock().unwrap_or_else(PoisonError::into_inner).take() else {
+        return;
+    };
     let (children, events) = (Arc::clone(children), events.clone());
     std::thread::spawn(move || {
         if asked.read_exact(&mut [0]).is_err() {
@@ -64,8 +66,8 @@ pub(super) fn is_at_work(works: bool) {
     STEP_IN_PROGRESS.store(works, Ordering::SeqCst);
 }
 
-/// Waits up to `JOURNAL_WAIT` for the current step's result to be journalled, so that the next run does not repeat a command that has just
-/// finished.
+/// Waits up to `JOURNAL_WAIT` for the current step's result to be journalled, so that the next run
+/// does not repeat a command that has just finished.
 pub(super) fn wait_for_step() {
     let began = Instant::now();
     while STEP_IN_PROGRESS.load(Ordering::SeqCst) && began.elapsed() < JOURNAL_WAIT {

@@ -65,7 +65,8 @@ struct Arrived {
     pause: Sender<()>,
 }
 
-/// Creates the channel that passes the downloaded full agent from the thread that reads the wire to the one that runs modules.
+/// Creates the channel that passes the downloaded full agent from the thread that reads the wire to
+/// the one that runs modules.
 pub(super) fn channel() -> (Download, FullAgent) {
     let (to_runner, arrivals) = mpsc::channel();
     (Download { packed: Vec::new(), to_runner }, FullAgent { arrivals })
@@ -86,7 +87,9 @@ impl Download {
             return Some(());
         }
         let (pause, paused) = mpsc::channel();
-        self.to_runner.send(Ok(Arrived { name, packed: std::mem::take(&mut self.packed), pause })).ok()?;
+        self.to_runner
+            .send(Ok(Arrived { name, packed: std::mem::take(&mut self.packed), pause }))
+            .ok()?;
         paused.recv().ok()
     }
 
@@ -103,16 +106,24 @@ pub(super) struct FullAgent {
 }
 
 impl FullAgent {
-    /// Downloads the full agent from the controller, and verifies it. No input is read while the result lives.
+    /// Downloads the full agent from the controller, and verifies it. No input is read while the
+    /// result lives.
     pub(super) fn fetch(&self, events: &Sender<Event>) -> Result<Successor, Failure> {
-        let failure = |why: &str| Failure::new(format!("the part of the agent that this task needs did not get onto the host: {why}"));
+        let failure = |why: &str| {
+            Failure::new(format!(
+                "the part of the agent that this task needs did not get onto the host: {why}"
+            ))
+        };
         // If the receiver is gone, the download below fails too.
-        let _ = events.send(Event::say(FromAgent::NeedBlob { hash: FULL_AGENT.to_owned(), most: u64::MAX }));
-        let arrived = self.arrivals.recv().unwrap_or_else(|_| Err("the connection ended".to_owned()));
+        let _ = events
+            .send(Event::say(FromAgent::NeedBlob { hash: FULL_AGENT.to_owned(), most: u64::MAX }));
+        let arrived =
+            self.arrivals.recv().unwrap_or_else(|_| Err("the connection ended".to_owned()));
         let Arrived { name, packed, pause } = arrived.map_err(|why| failure(&why))?;
         let program = zstd::decode_all(&packed[..]).map_err(|e| failure(&e.to_string()))?;
         if name != format!("{FULL_AGENT}{:x}", Sha256::digest(&program)) {
-            return Err(failure("it arrived damaged").hint("was its file on the controller replaced during the run? Run again"));
+            return Err(failure("it arrived damaged")
+                .hint("was its file on the controller replaced during the run? Run again"));
         }
         Ok(Successor { name, program, _pause: pause })
     }
@@ -131,7 +142,11 @@ impl Successor {
         // Sync now, because the full agent has no record of which directories have changed.
         sync_directories();
         tracing::debug!("handing over to the full agent");
-        let arguments: &[&str] = if log::is_started() { &["agent", log::FLAG, "--take-over"] } else { &["agent", "--take-over"] };
+        let arguments: &[&str] = if log::is_started() {
+            &["agent", log::FLAG, "--take-over"]
+        } else {
+            &["agent", "--take-over"]
+        };
         replacement::replace_with(&self.name, &self.program, arguments, handover)
     }
 }

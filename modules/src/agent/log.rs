@@ -1,6 +1,8 @@
-//! The agent's debug log: one line per event on standard error, which the controller adds to its own log.
+//! The agent's debug log: one line per event on standard error, which the controller adds to its
+//! own log.
 //!
-//! This is a minimal subscriber because agents are uploaded to every host, and the controller already does the filtering and timestamps.
+//! This is a minimal subscriber because agents are uploaded to every host, and the controller
+//! already does the filtering and timestamps.
 
 use std::fmt::{Debug, Write as _};
 use std::io::Write as _;
@@ -46,7 +48,11 @@ impl Subscriber for StderrLog {
         let mut line = format!("{LINE_PREFIX}{}:", event.metadata().target());
         event.record(&mut |field: &Field, value: &dyn Debug| {
             // Writing to a string cannot fail.
-            let _ = if field.name() == "message" { write!(line, " {value:?}") } else { write!(line, " {field}={value:?}") };
+            let _ = if field.name() == "message" {
+                write!(line, " {value:?}")
+            } else {
+                write!(line, " {field}={value:?}")
+            };
         });
         line.push('\n');
         // A closed standard error must not interrupt a task.

@@ -9,8 +9,8 @@ use std::thread;
 /// True if a panic terminates this process.
 pub(super) const END_ALL: bool = cfg!(panic = "abort");
 
-/// Installs a panic hook that passes the message of each panic in another thread to `tell`. If panics abort, that thread is then parked for
-/// ever, so that the process lives on to report it.
+/// Installs a panic hook that passes the message of each panic in another thread to `tell`. If
+/// panics abort, that thread is then parked for ever, so that the process lives on to report it.
 pub(super) fn hear(tell: impl Fn(String) + Send + Sync + 'static) {
     let own = thread::current().id();
     hear_all(move |said| {
@@ -25,7 +25,8 @@ pub(super) fn hear(tell: impl Fn(String) + Send + Sync + 'static) {
     });
 }
 
-/// Installs a panic hook that prints each panic and passes its message to `tell`, in the panicking thread.
+/// Installs a panic hook that prints each panic and passes its message to `tell`, in the panicking
+/// thread.
 pub(super) fn hear_all(tell: impl Fn(String) + Send + Sync + 'static) {
     set_hook(Box::new(move |panic| {
         eprintln!("engine agent: {panic}");
@@ -35,5 +36,6 @@ pub(super) fn hear_all(tell: impl Fn(String) + Send + Sync + 'static) {
 
 /// Builds the failure for a module that panicked.
 pub(super) fn failure(module: &str, said: &str) -> Failure {
-    Failure::new(format!("the module `{module}` broke off: {said}")).hint("this is an error in engine: please report it")
+    Failure::new(format!("the module `{module}` broke off: {said}"))
+        .hint("this is an error in engine: please report it")
 }

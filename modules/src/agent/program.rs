@@ -13,7 +13,8 @@ pub fn full() -> ExitCode {
     })
 }
 
-/// The `main` of `engine-core-agent`, which a host receives first. It fetches the full agent when a task needs it.
+/// The `main` of `engine-core-agent`, which a host receives first. It fetches the full agent when a
+/// task needs it.
 pub fn core() -> ExitCode {
     run("core agent", |args| match args {
         ["agent"] => Some(super::main_of_core(None)),
@@ -23,7 +24,8 @@ pub fn core() -> ExitCode {
 }
 
 fn run(name: &str, command: impl FnOnce(&[&str]) -> Option<ExitCode>) -> ExitCode {
-    // This must precede any thread or lookup, which could load a name service that a static program cannot use.
+    // This must precede any thread or lookup, which could load a name service that a static program
+    // cannot use.
     super::pin_name_service();
     let mut args: Vec<String> = std::env::args().skip(1).collect();
     if let Some(position) = args.iter().position(|argument| argument == super::log::FLAG) {
@@ -31,7 +33,10 @@ fn run(name: &str, command: impl FnOnce(&[&str]) -> Option<ExitCode>) -> ExitCod
         super::log::start();
     }
     command(&args.iter().map(String::as_str).collect::<Vec<_>>()).unwrap_or_else(|| {
-        eprintln!("This is the {name} of engine {}. `engine` starts it on hosts; it is not run by hand.", protocol::messages::VERSION);
+        eprintln!(
+            "This is the {name} of engine {}. `engine` starts it on hosts; it is not run by hand.",
+            protocol::messages::VERSION
+        );
         ExitCode::FAILURE
     })
 }

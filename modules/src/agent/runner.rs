@@ -30,8 +30,13 @@ pub(super) struct Progress {
 /// Returns true if a request must not be started: it was sent ahead, and then another step failed
 /// or the run was stopped.
 fn is_refused(request: &Request, failed: Option<QueuePosition>, held: &AtomicBool) -> bool {
-    let unforeseen = |turn: QueuePosition| failed.is_some_and(|failed| turn.failures <= failed.failures && turn.number != failed.number);
-    request.turn.is_some_and(|turn| turn.ahead && (unforeseen(turn) || held.load(Ordering::Relaxed)))
+    let unforeseen = |turn: QueuePosition| {
+        failed
+            .is_some_and(|failed| turn.failures <= failed.failures && turn.number != failed.number)
+    };
+    request
+        .turn
+        .is_some_and(|turn| turn.ahead && (unforeseen(turn) || held.load(Ordering::Relaxed)))
 }
 
 /// Modules that only work on files. They finish quickly and cannot affect the connection.
@@ -60,7 +65,8 @@ pub(super) fn run_all(
     let outlet = events.clone();
     host.tell_changes_early(move |id, after, changes| {
         let (written, wait) = sync_channel(1);
-        let told = outlet.send(Event::SayNow(Box::new(FromAgent::Changes { id, after, changes }), written));
+        let told = outlet
+            .send(Event::SayNow(Box::new(FromAgent::Changes { id, after, changes }), written));
         // If the receiver is gone, the module is about to be stopped anyway.
         let _ = told.map(|()| wait.recv());
     });
@@ -77,7 +83,9 @@ pub(super) fn run_all(
             return;
         }
         let needs_full = match &job {
-            ToAgent::Run(request) => !is_refused(request, failed, held) && !core_modules::suffice(request),
+            ToAgent::Run(request) => {
+                !is_refused(request, failed, held) && !core_modules::suffice(request)
+            }
             ToAgent::MayRun { request, .. } => !core_modules::suffice(request),
             _ => false,
         };
@@ -88,7 +96,11 @@ pub(super) fn run_all(
                 // will not find on stdin.
                 waiting.push_front(job);
                 waiting.extend(jobs.try_iter());
-                let handover = Handover::of(host, Progress { log, failed, waiting }, held.load(Ordering::Relaxed));
+                let handover = Handover::of(
+                    host,
+                    Progress { log, failed, waiting },
+                    held.load(Ordering::Relaxed),
+                );
                 let _ = events.send(Event::HandOver(program, Box::new(handover)));
                 return;
             }
@@ -97,8 +109,15 @@ pub(super) fn run_all(
         }
         let event = match job {
             ToAgent::Run(request) if is_refused(&request, failed, held) => {
-                tracing::debug!(request = request.id, "refused a speculative request: an earlier one failed or the run is stopping");
-                Event::say(FromAgent::Done(Response { id: request.id, status: Status::Refused, ..Response::default() }))
+                tracing::debug!(
+                    request = request.id,
+                    "refused a speculative request: an earlier one failed or the run is stopping"
+                );
+                Event::say(FromAgent::Done(Response {
+                    id: request.id,
+                    status: Status::Refused,
+                    ..Response::default()
+                }))
             }
             ToAgent::Run(request) if let Some(failure) = lacking => {
                 failed = request.turn.or(failed);
@@ -106,7 +125,12 @@ pub(super) fn run_all(
             }
             ToAgent::Run(request) => {
                 let limit = (request.timeout > 0).then(|| Duration::from_secs(request.timeout));
-                let _ = events.send(Event::Began(AtWork { id: request.id, module: request.module.clone(), limit, since: Instant::now() }));
+                let _ = events.send(Event::Began(AtWork {
+                    id: request.id,
+                    module: request.module.clone(),
+                    limit,
+                    since: Instant::now(),
+                }));
                 let (turn, live) = (request.turn, request.live);
                 if let Some(folder) = &request.folder {
                     // Another user may not have access to the directory, and then stays in the
@@ -122,7 +146,13 @@ pub(super) fn run_all(
                 }
                 host.packages_later = wanted_later(&request, &waiting);
                 ending::is_at_work(true);
-                tracing::debug!(request = request.id, module = request.module, live, has_secrets = request.secret, "running a module");
+                tracing::debug!(
+                    request = request.id,
+                    module = request.module,
+                    live,
+                    has_secrets = request.secret,
+                    "running a module"
+                );
                 let started = Instant::now();
                 super::log::set_muted(request.secret);
                 let response = answer(find, &mut host, *request, limit, &mut log);
@@ -144,13 +174,20 @@ pub(super) fn run_all(
                 }
             }
             ToAgent::Close { run, well } => {
-                let closed = log.ledger.close(&mut host, &|host, name, args| work::run(find, host, name, args), &mut log.steps, run);
+                let closed = log.ledger.close(
+                    &mut host,
+                    &|host, name, args| work::run(find, host, name, args),
+                    &mut log.steps,
+                    run,
+                );
                 log.steps.close(well);
                 rollback::clean_up();
                 // The controller does not wait for this process to exit, so do this now.
                 sync_directories();
                 run_lock::release();
-                let trouble = closed.err().map(|why| format!("what this run did is not in the ledger: {why}"));
+                let trouble = closed
+                    .err()
+                    .map(|why| format!("what this run did is not in the ledger: {why}"));
                 let told: Vec<String> = trouble.into_iter().chain(store::take_notices()).collect();
                 Event::say(FromAgent::Closed(Some(told.join("\n")).filter(|told| !told.is_empty())))
             }
@@ -158,11 +195,21 @@ pub(super) fn run_all(
                 log.steps.stand(&step);
                 continue;
             }
-            ToAgent::LookAtGuard { id, disarm } => Event::say(FromAgent::Guard(rollback::look(&id, disarm))),
-            ToAgent::LetIn(id) => Event::say(FromAgent::LetIn(rollback::access::let_in(&mut host, &id))),
-            ToAgent::WouldShut => Event::say(FromAgent::WouldShut(rollback::access::would_shut(&mut host))),
-            ToAgent::FindBroken(project) => Event::say(FromAgent::Broken(journal::broken(&project))),
-            ToAgent::UsePlan { plan, run, when, by } => Event::say(FromAgent::PlanUsed(applied_plans::use_up(&plan, &run, &when, &by))),
+            ToAgent::LookAtGuard { id, disarm } => {
+                Event::say(FromAgent::Guard(rollback::look(&id, disarm)))
+            }
+            ToAgent::LetIn(id) => {
+                Event::say(FromAgent::LetIn(rollback::access::let_in(&mut host, &id)))
+            }
+            ToAgent::WouldShut => {
+                Event::say(FromAgent::WouldShut(rollback::access::would_shut(&mut host)))
+            }
+            ToAgent::FindBroken(project) => {
+                Event::say(FromAgent::Broken(journal::broken(&project)))
+            }
+            ToAgent::UsePlan { plan, run, when, by } => {
+                Event::say(FromAgent::PlanUsed(applied_plans::use_up(&plan, &run, &when, &by)))
+            }
             ToAgent::FindPlan(plan) => Event::say(FromAgent::PlanFound(applied_plans::find(&plan))),
             ToAgent::FinishPlan(plan) => {
                 // If this fails, applying the plan again is refused, instead of being reported as
@@ -170,12 +217,16 @@ pub(super) fn run_all(
                 let _ = applied_plans::finish(&plan);
                 continue;
             }
-            ToAgent::FindUndeclared(run) if run == Run::default() => Event::say(FromAgent::Undeclared(ledger_file::names(user))),
+            ToAgent::FindUndeclared(run) if run == Run::default() => {
+                Event::say(FromAgent::Undeclared(ledger_file::names(user)))
+            }
             ToAgent::FindUndeclared(run) => {
                 let seen = log.ledger.as_version1(&mut log.steps, &run);
                 Event::say(FromAgent::Undeclared(ledger_file::undeclared(user, &run, seen)))
             }
-            ToAgent::RenameProject { project, to } => Event::say(FromAgent::ProjectRenamed(ledger_file::rename(&project, to.as_deref()))),
+            ToAgent::RenameProject { project, to } => {
+                Event::say(FromAgent::ProjectRenamed(ledger_file::rename(&project, to.as_deref())))
+            }
             ToAgent::Lock(claim) => {
                 let claimed = claimed(&claim);
                 rollback::access::expect();
@@ -185,12 +236,19 @@ pub(super) fn run_all(
             ToAgent::ReadLedger => {
                 let read = ledger_file::read();
                 let damaged = read.as_ref().err().cloned();
-                Event::say(FromAgent::Ledger { ledger: read.unwrap_or_default(), roots: ledger_file::is_kept_by_root(), damaged })
+                Event::say(FromAgent::Ledger {
+                    ledger: read.unwrap_or_default(),
+                    roots: ledger_file::is_kept_by_root(),
+                    damaged,
+                })
             }
             ToAgent::TakeOverlay => Event::say(FromAgent::Overlay(host.take_overlay())),
             ToAgent::PutOverlay(bytes) => match host.put_overlay(&bytes) {
                 Ok(()) => continue,
-                Err(_) => Event::Lost(io::Error::new(io::ErrorKind::InvalidData, "the plan's memory of this host cannot be read")),
+                Err(_) => Event::Lost(io::Error::new(
+                    io::ErrorKind::InvalidData,
+                    "the plan's memory of this host cannot be read",
+                )),
             },
             ToAgent::LeaveOpen { path, why } => {
                 host.leave_open(path.as_deref(), &why);
@@ -202,7 +260,8 @@ pub(super) fn run_all(
             }
             ToAgent::Settle(done) => {
                 // If a handler cannot be removed, it runs again, which is safer than not running.
-                let _ = pending_handlers::place().map(|file| pending_handlers::settle(&file, &done));
+                let _ =
+                    pending_handlers::place().map(|file| pending_handlers::settle(&file, &done));
                 continue;
             }
             ToAgent::Forget => {

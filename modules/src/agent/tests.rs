@@ -14,7 +14,10 @@ const HELLO: &str = "ea8f163db38682925e4491c5e58d4bb3506ef8c14eb78a86e908c5624a6
 
 /// Looks up a test module. Each does one thing, and is named after it.
 fn find(name: &str) -> Option<&'static Module> {
-    const fn module(name: &'static str, converge: fn(&Map, &mut Host) -> Result<Outcome, ModuleError>) -> Module {
+    const fn module(
+        name: &'static str,
+        converge: fn(&Map, &mut Host) -> Result<Outcome, ModuleError>,
+    ) -> Module {
         Module {
             name,
             collection: "engine",
@@ -30,29 +33,44 @@ fn find(name: &str) -> Option<&'static Module> {
         }
     }
     const MODULES: &[Module] = &[
-        module("echo", |args, host| Ok(Outcome { returns: args.clone(), ..Outcome::new() }.with("live", host.is_live()))),
+        module("echo", |args, host| {
+            Ok(Outcome { returns: args.clone(), ..Outcome::new() }.with("live", host.is_live()))
+        }),
         module("sh", |args, host| {
             let line = args.get("line").map(Value::to_string).unwrap_or_default();
-            Ok(Outcome::new().with("said", host.execute(&Command::new(["sh", "-c", &line]))?.map(|o| o.text())))
+            Ok(Outcome::new()
+                .with("said", host.execute(&Command::new(["sh", "-c", &line]))?.map(|o| o.text())))
         }),
         module("look", |args, host| {
-            host.query(&Command::new(["sh", "-c", &args.get("line").map(Value::to_string).unwrap_or_default()]))?;
+            host.query(&Command::new([
+                "sh",
+                "-c",
+                &args.get("line").map(Value::to_string).unwrap_or_default(),
+            ]))?;
             Ok(Outcome::new())
         }),
         module("put", |args, host| {
             let text = |name: &str| args.get(name).map(Value::to_string).unwrap_or_default();
-            let desired = Desired { entry: Some(Entry::File(Content::Blob(text("hash")))), ..Desired::default() };
+            let desired = Desired {
+                entry: Some(Entry::File(Content::Blob(text("hash")))),
+                ..Desired::default()
+            };
             host.files().converge(Path::new(&text("path")), &desired)?;
             Ok(Outcome::new())
         }),
         module("read", |args, host| {
             let text = |name: &str| args.get(name).map(Value::to_string).unwrap_or_default();
             let read = host.files().read(Path::new(&text("path")))?;
-            Ok(Outcome::new().with("content", read.map(|bytes| String::from_utf8_lossy(&bytes).into_owned())))
+            Ok(Outcome::new()
+                .with("content", read.map(|bytes| String::from_utf8_lossy(&bytes).into_owned())))
         }),
         module("many", |args, host| {
             for number in 0..5000 {
-                host.record(protocol::change::Change::new(protocol::change::Action::Create, "file", format!("/{number}")));
+                host.record(protocol::change::Change::new(
+                    protocol::change::Action::Create,
+                    "file",
+                    format!("/{number}"),
+                ));
                 host.tell_many();
             }
             // Simulates a plan that discovers late that it has to guess.
@@ -63,7 +81,9 @@ fn find(name: &str) -> Option<&'static Module> {
         }),
         module("break", |_, _| panic!("at the seams")),
         module("shrug", |_, _| Err(ModuleError::Unknown("who knows".into()))),
-        module("much", |_, _| Ok(Outcome::new().with("text", "x".repeat(protocol::messages::FRAME_LIMIT)))),
+        module("much", |_, _| {
+            Ok(Outcome::new().with("text", "x".repeat(protocol::messages::FRAME_LIMIT)))
+        }),
     ];
     MODULES.iter().find(|m| m.name == name)
 }
@@ -83,7 +103,9 @@ impl Engine {
     fn start_with(panics_end: bool) -> Engine {
         let (input, to) = io::pipe().expect("a pipe");
         let (mut from, output) = io::pipe().expect("a pipe");
-        let agent = thread::spawn(move || serve_modules(Abilities { find, ..FULL }, Start::Full(None), input, output, panics_end));
+        let agent = thread::spawn(move || {
+            serve_modules(Abilities { find, ..FULL }, Start::Full(None), input, output, panics_end)
+        });
         let hello = protocol::messages::read_frame(&mut from).expect("a message");
         assert!(matches!(hello, Some(FromAgent::Hello { user, .. }) if !user.is_empty()));
         Engine { to, from, agent }
@@ -97,7 +119,14 @@ impl Engine {
     fn ask_aside(&mut self, module: &str, args: &[(&str, &str)]) {
         self.request(module, args, true, 0, true);
     }
-    fn request(&mut self, module: &str, args: &[(&str, &str)], live: bool, timeout: u64, aside: bool) {
+    fn request(
+        &mut self,
+        module: &str,
+        args: &[(&str, &str)],
+        live: bool,
+        timeout: u64,
+        aside: bool,
+    ) {
         let args = args.iter().map(|(k, v)| (Value::str(k), Value::str(v))).collect();
         let environment = vec![("E".into(), "env".into())];
         self.tell(&ToAgent::Run(Box::new(Request {
@@ -146,22 +175,37 @@ fn answers_that_follow_each_other_leave_in_one_write() {
     }
     let done = |id| Box::new(FromAgent::Done(Response { id, ..Response::default() }));
     let (to_main, events) = channel();
-    for event in [Event::SaySoon(done(1)), Event::SaySoon(done(2)), Event::Say(done(3)), Event::SaySoon(done(4)), Event::Stopped] {
+    for event in [
+        Event::SaySoon(done(1)),
+        Event::SaySoon(done(2)),
+        Event::Say(done(3)),
+        Event::SaySoon(done(4)),
+        Event::Stopped,
+    ] {
         to_main.send(event).expect("sent");
     }
     let mut writes = Writes(Vec::new());
     answer_all(&mut Output::new(&mut writes), &events, &Children::default()).expect("a clean end");
-    let frames = |ids: &[u64]| ids.iter().flat_map(|id| messages::encode(&done(*id)).expect("a frame")).collect::<Vec<u8>>();
+    let frames = |ids: &[u64]| {
+        ids.iter()
+            .flat_map(|id| messages::encode(&done(*id)).expect("a frame"))
+            .collect::<Vec<u8>>()
+    };
     assert_eq!(writes.0, [frames(&[1, 2, 3]), frames(&[4])]);
 }
 
 #[test]
 fn no_answer_waits_that_tells_of_a_change_or_comes_before_a_program() {
-    let next = |module: &str, live| ToAgent::Run(Box::new(Request { module: module.into(), live, ..Request::default() }));
+    let next = |module: &str, live| {
+        ToAgent::Run(Box::new(Request { module: module.into(), live, ..Request::default() }))
+    };
     let (quiet, file) = (Response::default(), next("file", true));
     let change = protocol::change::Change::new(protocol::change::Action::Create, "file", "/a");
     let changed = Response { changes: vec![change], ..Response::default() };
-    assert!(runner::may_wait(&quiet, true, Some(&file)) && runner::may_wait(&changed, false, Some(&next("shell", false))));
+    assert!(
+        runner::may_wait(&quiet, true, Some(&file))
+            && runner::may_wait(&changed, false, Some(&next("shell", false)))
+    );
     for (response, next) in [
         (&changed, Some(&file)),
         (&failed(1, Failure::new("no"), Vec::new()), Some(&file)),
@@ -211,7 +255,14 @@ fn what_was_asked_ahead_is_refused_after_a_failure() {
     let mut ask = |module: &str, number, failures, ahead| {
         let args = [(Value::str("word"), Value::str("a"))].into_iter().collect();
         let turn = Some(QueuePosition { number, failures, ahead });
-        engine.tell(&ToAgent::Run(Box::new(Request { id: 7, module: module.into(), args, live: true, turn, ..Request::default() })));
+        engine.tell(&ToAgent::Run(Box::new(Request {
+            id: 7,
+            module: module.into(),
+            args,
+            live: true,
+            turn,
+            ..Request::default()
+        })));
         engine.done().status
     };
     assert!(matches!(ask("break", 1, 0, false), Status::Failed(_)));
@@ -222,7 +273,12 @@ fn what_was_asked_ahead_is_refused_after_a_failure() {
     assert!(matches!(ask("echo", 3, 1, true), Status::Done));
     engine.tell(&ToAgent::Hold);
     let turn = Some(QueuePosition { number: 4, failures: 1, ahead: true });
-    engine.tell(&ToAgent::Run(Box::new(Request { id: 7, module: "echo".into(), turn, ..Request::default() })));
+    engine.tell(&ToAgent::Run(Box::new(Request {
+        id: 7,
+        module: "echo".into(),
+        turn,
+        ..Request::default()
+    })));
     assert!(matches!(engine.done().status, Status::Refused), "the run was stopped");
     engine.stop();
 }
@@ -232,7 +288,11 @@ fn runs_live_and_planned() {
     let mut engine = Engine::start();
     engine.ask("sh", &[("line", "printf $E; cat")], true, 0);
     let done = engine.done();
-    assert_eq!(done.returns.get("said"), Some(&Value::str("env")), "a program reads nothing of the wire");
+    assert_eq!(
+        done.returns.get("said"),
+        Some(&Value::str("env")),
+        "a program reads nothing of the wire"
+    );
     assert_eq!(done.changes.len(), 1);
     engine.ask("sh", &[("line", "exit 1")], false, 0);
     assert_eq!(engine.done().returns.get("said"), Some(&Value::Null));
@@ -262,8 +322,12 @@ fn a_panic_that_ends_the_agent_fails_the_task_at_work() {
     let mut engine = Engine::start_with(true);
     engine.ask("break", &[], true, 0);
     engine.ask("echo", &[], true, 0);
-    let said: Vec<FromAgent> = std::iter::from_fn(|| protocol::messages::read_frame(&mut engine.from).ok().flatten()).collect();
-    let [FromAgent::BreaksOff, FromAgent::Done(Response { status: Status::Failed(failure), .. })] = &said[..] else {
+    let said: Vec<FromAgent> =
+        std::iter::from_fn(|| protocol::messages::read_frame(&mut engine.from).ok().flatten())
+            .collect();
+    let [FromAgent::BreaksOff, FromAgent::Done(Response { status: Status::Failed(failure), .. })] =
+        &said[..]
+    else {
         panic!("{said:?}");
     };
     assert_eq!(failure.message, "the module `break` broke off: at the seams");
@@ -279,7 +343,10 @@ fn what_fails_aside_may_succeed_after_what_is_planned() {
     engine.done();
     engine.ask_aside("break", &[]);
     let status = engine.done().status;
-    assert!(matches!(&status, Status::Unknown(why) if why.contains("install") && why.contains("comes first")), "{status:?}");
+    assert!(
+        matches!(&status, Status::Unknown(why) if why.contains("install") && why.contains("comes first")),
+        "{status:?}"
+    );
     engine.stop();
 }
 
@@ -333,9 +400,17 @@ fn a_plan_goes_on_in_another_agent() {
     two.ask("read", &[("path", &path)], false, 0);
     assert_eq!(two.done().returns.get("content"), Some(&Value::str("hello")));
     two.ask_aside("read", &[("path", &path)]);
-    assert_eq!(two.done().returns.get("content"), Some(&Value::Null), "a task set aside sees the host");
+    assert_eq!(
+        two.done().returns.get("content"),
+        Some(&Value::Null),
+        "a task set aside sees the host"
+    );
     two.ask("read", &[("path", &path)], false, 0);
-    assert_eq!(two.done().returns.get("content"), Some(&Value::str("hello")), "and leaves the plan as it is");
+    assert_eq!(
+        two.done().returns.get("content"),
+        Some(&Value::str("hello")),
+        "and leaves the plan as it is"
+    );
     two.ask("read", &[("path", &path)], true, 0);
     assert_eq!(two.done().returns.get("content"), Some(&Value::Null), "live runs see the host");
     two.ask("read", &[("path", &path)], false, 0);

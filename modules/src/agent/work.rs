@@ -36,16 +36,26 @@ pub(super) struct Log {
     secrets: TaskSecrets,
 }
 
-/// Plans a task, and applies a live request only if it touches one of the resources in `request.only`. Otherwise no changes are reported,
-/// but later tasks see the plan.
-fn run_if_targeted(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, log: &mut Log) -> Response {
+/// Plans a task, and applies a live request only if it touches one of the resources in
+/// `request.only`. Otherwise no changes are reported, but later tasks see the plan.
+fn run_if_targeted(
+    find: Find,
+    host: &mut Host,
+    request: Request,
+    limit: Option<Duration>,
+    log: &mut Log,
+) -> Response {
     let only = request.only.clone().unwrap_or_default();
-    let planned = Request { live: false, aside: false, record: None, owes: Vec::new(), ..request.clone() };
+    let planned =
+        Request { live: false, aside: false, record: None, owes: Vec::new(), ..request.clone() };
     let (mut response, (resources, _)) = perform(find, host, planned, limit, log);
     let is_met = |named: &&Named| {
-        let manages = response.changes.iter().any(|change| named.needs(change)) || resources.iter().any(|r| named.covers(&r.kind, &r.name));
+        let manages = response.changes.iter().any(|change| named.needs(change))
+            || resources.iter().any(|r| named.covers(&r.kind, &r.name));
         // A task that cannot be planned is matched by its arguments.
-        manages || matches!(response.status, Status::Failed(_)) && request.args.values().any(|arg| arg.as_str() == Some(&named.name))
+        manages
+            || matches!(response.status, Status::Failed(_))
+                && request.args.values().any(|arg| arg.as_str() == Some(&named.name))
     };
     let met: Vec<Named> = only.iter().filter(is_met).cloned().collect();
     if met.is_empty() {
@@ -55,12 +65,22 @@ fn run_if_targeted(find: Find, host: &mut Host, request: Request, limit: Option<
         }
         return response;
     }
-    let response = if request.live { perform(find, host, Request { aside: true, ..request }, limit, log).0 } else { response };
+    let response = if request.live {
+        perform(find, host, Request { aside: true, ..request }, limit, log).0
+    } else {
+        response
+    };
     Response { met, ..response }
 }
 
 /// Handles a request, unless it had already finished in the interrupted run that this one resumes.
-pub(super) fn answer(find: Find, host: &mut Host, mut request: Request, limit: Option<Duration>, log: &mut Log) -> Response {
+pub(super) fn answer(
+    find: Find,
+    host: &mut Host,
+    mut request: Request,
+    limit: Option<Duration>,
+    log: &mut Log,
+) -> Response {
     if request.live {
         leftovers::watch();
     }
@@ -68,7 +88,12 @@ pub(super) fn answer(find: Find, host: &mut Host, mut request: Request, limit: O
     host.restrict(request.id, Review::take_from(&mut request));
     log.secrets = TaskSecrets::take_from(&mut request);
     let mut response = if ledger::is_query(&request) {
-        log.ledger.answer(host, &|host, name, args| run(find, host, name, args), &mut log.steps, &request)
+        log.ledger.answer(
+            host,
+            &|host, name, args| run(find, host, name, args),
+            &mut log.steps,
+            &request,
+        )
     } else {
         run_or_resume(find, host, request, is_probe, limit, log)
     };
@@ -79,25 +104,42 @@ pub(super) fn answer(find: Find, host: &mut Host, mut request: Request, limit: O
 
 /// Runs a request and journals its result. On resume, returns the journalled result instead if the
 /// step had finished and is still valid.
-fn run_or_resume(find: Find, host: &mut Host, mut request: Request, is_probe: bool, limit: Option<Duration>, log: &mut Log) -> Response {
+fn run_or_resume(
+    find: Find,
+    host: &mut Host,
+    mut request: Request,
+    is_probe: bool,
+    limit: Option<Duration>,
+    log: &mut Log,
+) -> Response {
     let (id, live) = (request.id, request.live);
     let are_probes_outdated = request.args.shift_remove(OUTDATED_PROBES_ARGUMENT).is_some();
     if request.only.is_some() {
         return run_if_targeted(find, host, request, limit, log);
     }
-    let Some(step) = request.step.clone() else { return perform(find, host, request, limit, log).0 };
+    let Some(step) = request.step.clone() else {
+        return perform(find, host, request, limit, log).0;
+    };
     if step.resumes
         && let Some(why) = log.steps.damage(&step)
     {
-        let failure = Failure::new(format!("how far the run came that is to go on is not known: {why}"));
-        return failed(id, failure.hint("without `--resume` all is done, also what was done before"), Vec::new());
+        let failure =
+            Failure::new(format!("how far the run came that is to go on is not known: {why}"));
+        return failed(
+            id,
+            failure.hint("without `--resume` all is done, also what was done before"),
+            Vec::new(),
+        );
     }
     let finished = if step.resumes { log.steps.finished(&step) } else { None };
     let earlier = finished.as_ref().and_then(|finished| finished.response.earlier);
     let is_outdated = are_probes_outdated && log.steps.is_unconfirmed(&step);
     match finished {
         Some(finished) if !is_outdated && is_still_valid(find, host, &request, &finished) => {
-            log.steps.declaration(&step).into_iter().for_each(|declaration| log.ledger.push(declaration.repeated()));
+            log.steps
+                .declaration(&step)
+                .into_iter()
+                .for_each(|declaration| log.ledger.push(declaration.repeated()));
             return Response { id, ..finished.response };
         }
         None if step.asks => return Response { id, ..Response::default() },
@@ -107,7 +149,11 @@ fn run_or_resume(find: Find, host: &mut Host, mut request: Request, is_probe: bo
     // A change that was started before the interruption may be complete by now, but must still be
     // reported as a change.
     let begun = step.resumes && earlier.is_none() && log.steps.had_begun(&step);
-    let earlier = if begun { Some(Earlier { finished: false, changed: true, stands: false }) } else { earlier };
+    let earlier = if begun {
+        Some(Earlier { finished: false, changed: true, stands: false })
+    } else {
+        earlier
+    };
     log.beginning = if live && !reads { log.steps.beginning(&step) } else { None };
     let (mut response, left) = perform(find, host, request, limit, log);
     let anew = !earlier.is_some_and(|earlier| earlier.finished) && !reads;
@@ -115,7 +161,11 @@ fn run_or_resume(find: Find, host: &mut Host, mut request: Request, is_probe: bo
     let broke_off = matches!(response.status, Status::Failed(_)) && host.children().are_ended();
     let is_refused = matches!(response.status, Status::Refused);
     log.steps.mark_next_as_probe(is_probe);
-    let written = if live && !broke_off && !is_refused { log.steps.write(&step, &response, left, begun, anew) } else { Ok(()) };
+    let written = if live && !broke_off && !is_refused {
+        log.steps.write(&step, &response, left, begun, anew)
+    } else {
+        Ok(())
+    };
     if let Err(why) = written {
         response.warnings.push(format!("should this run break off, it cannot be resumed: {why}"));
     }
@@ -136,25 +186,43 @@ fn is_still_valid(find: Find, host: &mut Host, request: &Request, finished: &Fin
     let done = run(find, host, &request.module, &request.args);
     let changes = host.finish();
     host.go_on_with_plan(plan);
-    let is_open = |change: &Change| finished.open.iter().any(|left| (&left.kind, &left.name) == (&change.kind, &change.name));
+    let is_open = |change: &Change| {
+        finished.open.iter().any(|left| (&left.kind, &left.name) == (&change.kind, &change.name))
+    };
     done.is_err() || !changes.iter().any(|change| change.lasts() && is_open(change))
 }
 
 /// Runs a request, and returns its response with its journal and ledger records. With
 /// `revert_after`, it first plans the task and arms the rollback timer for its changes.
-fn perform(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, log: &mut Log) -> (Response, StepTraces) {
+fn perform(
+    find: Find,
+    host: &mut Host,
+    request: Request,
+    limit: Option<Duration>,
+    log: &mut Log,
+) -> (Response, StepTraces) {
     let Some(guard) = request.guard.clone() else { return act(find, host, request, limit, log) };
     let id = request.id;
     let refused = |changes: Vec<Change>, halt: ModuleError| match halt {
         ModuleError::Failed(failure) => (failed(id, *failure, changes), StepTraces::default()),
-        ModuleError::Unknown(why) => {
-            (failed(id, Failure::new(format!("`revert_after` cannot tell what there is: {why}")), changes), StepTraces::default())
-        }
+        ModuleError::Unknown(why) => (
+            failed(
+                id,
+                Failure::new(format!("`revert_after` cannot tell what there is: {why}")),
+                changes,
+            ),
+            StepTraces::default(),
+        ),
     };
     let (module, live) = (request.module.clone(), request.live);
     let plan = live.then(|| host.set_plan_aside());
-    let planned =
-        Request { live: false, aside: false, record: request.record.clone().filter(|_| !live), owes: Vec::new(), ..request.clone() };
+    let planned = Request {
+        live: false,
+        aside: false,
+        record: request.record.clone().filter(|_| !live),
+        owes: Vec::new(),
+        ..request.clone()
+    };
     let (response, left) = act(find, host, planned, limit, log);
     plan.into_iter().for_each(|plan| host.go_on_with_plan(plan));
     let changes = response.changes.clone();
@@ -180,7 +248,13 @@ const CONTENT_RETURN_VALUES: [&str; 3] = ["checksum", "md5sum", "size"];
 
 /// Runs one request on the host (a module, an undo or the start of an async job), as a plan or
 /// live. Returns its response with its journal and ledger records.
-fn act(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, log: &mut Log) -> (Response, StepTraces) {
+fn act(
+    find: Find,
+    host: &mut Host,
+    request: Request,
+    limit: Option<Duration>,
+    log: &mut Log,
+) -> (Response, StepTraces) {
     if request.module == background::STARTER {
         return (begin_job(find, host, request), StepTraces::default());
     }
@@ -224,7 +298,15 @@ fn act(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, l
     host.beginning = if live { log.beginning.take() } else { None };
     let before = (looks && !live).then(|| host.overlay().clone());
     // Changes that are inspected again below must not be streamed.
-    if !live && !aside && !looks && !remembered && gaps.is_none() && undo.is_none() && only.is_none() && guard.is_none() {
+    if !live
+        && !aside
+        && !looks
+        && !remembered
+        && gaps.is_none()
+        && undo.is_none()
+        && only.is_none()
+        && guard.is_none()
+    {
         host.may_tell_early(id);
         host.is_uncounted = true;
     }
@@ -242,7 +324,10 @@ fn act(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, l
         None => host.run_checked(&module, |host| run(find, host, &module, &args)),
     };
     // A drift check or a check-mode task only compares, which any user may do.
-    let result = match host.take_missing_privilege().filter(|_| result.is_ok() && !live && !remembered && !fresh) {
+    let result = match host
+        .take_missing_privilege()
+        .filter(|_| result.is_ok() && !live && !remembered && !fresh)
+    {
         Some(failure) => Err(failure.into()),
         None => result,
     };
@@ -250,13 +335,24 @@ fn act(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, l
     if host.is_refused_probe() {
         // Nothing has changed, and the request will be sent again in its turn.
         drop((host.take_access(), host.take_warnings(), host.take_declared(), host.take_tracked()));
-        return (Response { id, status: Status::Refused, ..Response::default() }, StepTraces::default());
+        return (
+            Response { id, status: Status::Refused, ..Response::default() },
+            StepTraces::default(),
+        );
     }
-    // The command has run on the host as it is now, but the apply will run it after the planned changes.
+    // The command has run on the host as it is now, but the apply will run it after the planned
+    // changes.
     let is_outdated = |change: &Change| {
-        change.kind == "command" && planned.as_ref().is_some_and(|plan| host.may_answer_differently(plan, &change.name, &args))
+        change.kind == "command"
+            && planned
+                .as_ref()
+                .is_some_and(|plan| host.may_answer_differently(plan, &change.name, &args))
     };
-    let result = if only.is_none() && response.changes.iter().any(is_outdated) { Ok(command::unknown_result(result)) } else { result };
+    let result = if only.is_none() && response.changes.iter().any(is_outdated) {
+        Ok(command::unknown_result(result))
+    } else {
+        result
+    };
     if let Some(what) = gaps.as_ref().filter(|_| !live) {
         host.leave_gaps(&mut response.changes, what);
     }
@@ -267,7 +363,8 @@ fn act(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, l
     response.warnings = host.take_warnings();
     let left = (host.take_declared(), None);
     let is_read_only = find(&module).is_some_and(|module| module.foresight == Foresight::Reads);
-    let declaration = host.take_tracked().and_then(|task| task.finish(&args, is_read_only, result.is_err()));
+    let declaration =
+        host.take_tracked().and_then(|task| task.finish(&args, is_read_only, result.is_err()));
     log.steps.declare_next(declaration.clone().filter(|_| live));
     declaration.into_iter().for_each(|declaration| log.ledger.push(declaration));
     match result {
@@ -278,7 +375,9 @@ fn act(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, l
                 response
                     .returns
                     .iter_mut()
-                    .filter(|(name, _)| CONTENT_RETURN_VALUES.contains(&name.as_str().unwrap_or_default()))
+                    .filter(|(name, _)| {
+                        CONTENT_RETURN_VALUES.contains(&name.as_str().unwrap_or_default())
+                    })
                     .for_each(|(name, value)| {
                         *value = Value::unknown(name.to_string());
                     });
@@ -290,14 +389,19 @@ fn act(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, l
             if live && response.changes.iter().any(Change::lasts) {
                 retain_done(find, host, (&module, &args), &mut response.changes);
             }
-            let before = planned.as_ref().and_then(|plan| plan.maker_of(HostObject::Other).map(str::to_owned));
+            let before = planned
+                .as_ref()
+                .and_then(|plan| plan.maker_of(HostObject::Other).map(str::to_owned));
             response.status = match before {
-                Some(what) => Status::Unknown(format!("{what} comes first; now: {}", failure.message)),
+                Some(what) => {
+                    Status::Unknown(format!("{what} comes first; now: {}", failure.message))
+                }
                 None => Status::Failed(*failure),
             };
         }
         Err(ModuleError::Unknown(why)) if live => {
-            response.status = Status::Failed(Failure::new(format!("`{module}` cannot go on: {why}")));
+            response.status =
+                Status::Failed(Failure::new(format!("`{module}` cannot go on: {why}")));
         }
         Err(ModuleError::Unknown(why)) => {
             // Whatever the task writes, later tasks may find it at that path.
@@ -312,7 +416,11 @@ fn act(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, l
     let only_runs = response.changes.iter().all(|change| change.action == Action::Run);
     if let Some(before) = before.filter(|_| only_runs) {
         *host.overlay() = before;
-    } else if !live && (host.changed() || !response.changes.is_empty() || matches!(response.status, Status::Unknown(_))) {
+    } else if !live
+        && (host.changed()
+            || !response.changes.is_empty()
+            || matches!(response.status, Status::Unknown(_)))
+    {
         host.overlay().is_begun = true;
     }
     if let Some(plan) = planned {
@@ -330,15 +438,22 @@ pub(crate) fn planned(host: &mut Host, request: Request) -> Response {
 /// The timeout for checking what a failed module run has changed.
 const RECHECK_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Reduces the changes of a failed module run to those that really happened, by planning it again and dropping the lasting changes that are
-/// still needed.
-fn retain_done(find: Find, host: &mut Host, (module, args): (&str, &Map), changes: &mut Vec<Change>) {
+/// Reduces the changes of a failed module run to those that really happened, by planning it again
+/// and dropping the lasting changes that are still needed.
+fn retain_done(
+    find: Find,
+    host: &mut Host,
+    (module, args): (&str, &Map),
+    changes: &mut Vec<Change>,
+) {
     host.look_again(RECHECK_TIMEOUT);
     // It may well fail again. The changes that it records until then still count.
     let _ = run(find, host, module, args);
     let needed = host.finish();
     host.forget();
-    let is_needed = |change: &Change| needed.iter().any(|other| (&other.kind, &other.name) == (&change.kind, &change.name));
+    let is_needed = |change: &Change| {
+        needed.iter().any(|other| (&other.kind, &other.name) == (&change.kind, &change.name))
+    };
     let mut kept = std::mem::take(changes);
     kept.retain(|change| !change.lasts() || !is_needed(change));
     *changes = kept;
@@ -350,7 +465,8 @@ fn begin_job(find: Find, host: &mut Host, request: Request) -> Response {
     let mut response = Response { id, ..Response::default() };
     host.begin(request.live, request.environment.clone());
     let started = Job::asked(host, request).and_then(|job| {
-        // The job's process cannot reach the controller, so its changes are checked before it starts.
+        // The job's process cannot reach the controller, so its changes are checked before it
+        // starts.
         if host.is_restricted() {
             let Request { module, args, .. } = &job.request;
             host.check_by_rehearsal(module, |host| run(find, host, module, args))?;
@@ -366,29 +482,48 @@ fn begin_job(find: Find, host: &mut Host, request: Request) -> Response {
 }
 
 /// Runs a module, and returns once its writes are synced to disk.
-pub(crate) fn run(find: Find, host: &mut Host, name: &str, args: &Map) -> Result<Outcome, ModuleError> {
+pub(crate) fn run(
+    find: Find,
+    host: &mut Host,
+    name: &str,
+    args: &Map,
+) -> Result<Outcome, ModuleError> {
     let done = run_with_guesses(find, host, name, args);
     match sync_new_files() {
-        Err(why) if done.is_ok() => Err(ModuleError::failed(format!("not all that was written is on the disk: {why}"))),
+        Err(why) if done.is_ok() => {
+            Err(ModuleError::failed(format!("not all that was written is on the disk: {why}")))
+        }
         _ => done,
     }
 }
 
-/// Runs a module by name. If a plan cannot know the current state, runs it again on the assumption that the module declares; a failure that
-/// earlier tasks may prevent becomes `Unknown`.
-fn run_with_guesses(find: Find, host: &mut Host, name: &str, args: &Map) -> Result<Outcome, ModuleError> {
+/// Runs a module by name. If a plan cannot know the current state, runs it again on the assumption
+/// that the module declares; a failure that earlier tasks may prevent becomes `Unknown`.
+fn run_with_guesses(
+    find: Find,
+    host: &mut Host,
+    name: &str,
+    args: &Map,
+) -> Result<Outcome, ModuleError> {
     let Some(module) = find(name) else {
-        return Err(Failure::new(format!("the agent has no module `{name}`")).hint("`engine modules` lists them").into());
+        return Err(Failure::new(format!("the agent has no module `{name}`"))
+            .hint("`engine modules` lists them")
+            .into());
     };
     let first = attempt(module, host, args);
     match first {
         // The previous state is unknown, but the final state is known, so the plan can show it.
         Err(ModuleError::Unknown(why)) => {
-            let guessed = module.foresight.guess().and_then(|how| host.guess(how, |host| attempt(module, host, args)).ok());
+            let guessed = module
+                .foresight
+                .guess()
+                .and_then(|how| host.guess(how, |host| attempt(module, host, args)).ok());
             guessed.ok_or(ModuleError::Unknown(why))
         }
         // A read-only module may wait a long time for an unresponsive host, so do not run it twice.
-        Err(ModuleError::Failed(failure)) if module.foresight != Foresight::Reads || module.effects == Effects::Local => {
+        Err(ModuleError::Failed(failure))
+            if module.foresight != Foresight::Reads || module.effects == Effects::Local =>
+        {
             match host.may_succeed(|host| attempt(module, host, args)) {
                 Some(why) => Err(ModuleError::Unknown(why)),
                 None => Err(ModuleError::Failed(failure)),
@@ -398,10 +533,13 @@ fn run_with_guesses(find: Find, host: &mut Host, name: &str, args: &Map) -> Resu
     }
 }
 
-/// Plans a task whose condition is unknown, and records in the overlay that what it would create may exist. `what` names it in messages.
+/// Plans a task whose condition is unknown, and records in the overlay that what it would create
+/// may exist. `what` names it in messages.
 pub(super) fn may_run(find: Find, host: &mut Host, request: Request, what: &str) {
-    let pattern = request.args.get("name").and_then(Value::as_str).filter(|name| name.contains(GAP));
-    if let Some(pattern) = pattern.filter(|_| registry::stops_unit(&request.module, &request.args)) {
+    let pattern =
+        request.args.get("name").and_then(Value::as_str).filter(|name| name.contains(GAP));
+    if let Some(pattern) = pattern.filter(|_| registry::stops_unit(&request.module, &request.args))
+    {
         return host.overlay().leave_units_open(pattern, what);
     }
     let before = host.overlay().clone();
@@ -416,7 +554,8 @@ pub(super) fn may_run(find: Find, host: &mut Host, request: Request, what: &str)
     }
 }
 
-/// Runs a module once, with the task's variables in effect for path arguments; a panic becomes a failure.
+/// Runs a module once, with the task's variables in effect for path arguments; a panic becomes a
+/// failure.
 fn attempt(module: &Module, host: &mut Host, args: &Map) -> Result<Outcome, ModuleError> {
     let names = host.path_names();
     guarded(module.name, || names.during(|| (module.converge)(args, host)))
@@ -426,7 +565,10 @@ fn attempt(module: &Module, host: &mut Host, args: &Map) -> Result<Outcome, Modu
 fn guarded<T>(name: &str, work: impl FnOnce() -> Result<T, ModuleError>) -> Result<T, ModuleError> {
     // No partial state in the host can mislead a later module, because `begin` resets it.
     catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|panic| {
-        let said = panic.downcast_ref::<String>().map(String::as_str).or_else(|| panic.downcast_ref::<&str>().copied());
+        let said = panic
+            .downcast_ref::<String>()
+            .map(String::as_str)
+            .or_else(|| panic.downcast_ref::<&str>().copied());
         let said = said.unwrap_or("no reason given");
         Err(panics::failure(name, said).into())
     })

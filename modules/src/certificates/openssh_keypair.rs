@@ -80,14 +80,22 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     // `ssh-keygen` reads the passphrase as a single line.
     args.passphrase.iter().try_for_each(|text| lines::one(text).map(drop))?;
     if !host.has_program("ssh-keygen") {
-        return Err(host.missing_program("ssh-keygen", "install the package `openssh-client` or `openssh`"));
+        return Err(
+            host.missing_program("ssh-keygen", "install the package `openssh-client` or `openssh`")
+        );
     }
     let size = size(args)?;
     let path = host.resolve(&args.path)?;
     let beside = PathBuf::from(format!("{}.pub", path.display()));
-    let outcome = Outcome::new().with("filename", args.path.display().to_string()).with("type", args.kind.word()).with("size", size);
+    let outcome = Outcome::new()
+        .with("filename", args.path.display().to_string())
+        .with("type", args.kind.word())
+        .with("size", size);
     if host.files().stat(&path)?.is_some_and(|stat| stat.kind == FileKind::Directory) {
-        return Err(ModuleError::failed(format!("{} is a directory. Please specify a path to a file.", path.display())));
+        return Err(ModuleError::failed(format!(
+            "{} is a directory. Please specify a path to a file.",
+            path.display()
+        )));
     }
     // Existing files keep their mode.
     let mut desired = |path: &Path, mode: u32| -> Result<Desired, ModuleError> {
@@ -100,7 +108,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(with_unknown_key(outcome, args));
     }
     let private = host.files().read(&path)?;
-    let public = host.files().read(&beside)?.map(|bytes| Public::parse(&String::from_utf8_lossy(&bytes)));
+    let public =
+        host.files().read(&beside)?.map(|bytes| Public::parse(&String::from_utf8_lossy(&bytes)));
     if args.state == State::Absent {
         let outcome = if host.is_to_be_made(&path) {
             with_unknown_key(outcome, args)
@@ -108,27 +117,37 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             with_public_key(outcome, &public.unwrap_or_default(), host)?
         };
         for path in [&path, &beside] {
-            host.files().converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
+            host.files()
+                .converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
         }
         return Ok(outcome);
     }
     let Some(key) = reusable_public_key(args, size, private.as_deref(), host)? else {
         let made = write_new_pair(args, size, &path, &beside, [of_private, of_public], host)?;
-        return made.map_or_else(|| Ok(with_unknown_key(outcome.clone(), args)), |public| with_public_key(outcome.clone(), &public, host));
+        return made.map_or_else(
+            || Ok(with_unknown_key(outcome.clone(), args)),
+            |public| with_public_key(outcome.clone(), &public, host),
+        );
     };
     host.files().converge(&path, &of_private)?;
-    let known = public.filter(|public| public.key == key).map(|public| public.comment).unwrap_or_default();
+    let known =
+        public.filter(|public| public.key == key).map(|public| public.comment).unwrap_or_default();
     let public = Public { key, comment: args.comment.clone().unwrap_or(known) };
     host.edit(&beside, Content::of(public.line().into_bytes()), of_public, false, None)?;
     with_public_key(outcome, &public, host)
 }
 
-/// Adds the return values for a key that the plan has not generated: the comment, and an unknown public key and fingerprint.
+/// Adds the return values for a key that the plan has not generated: the comment, and an unknown
+/// public key and fingerprint.
 fn with_unknown_key(outcome: Outcome, args: &Args) -> Outcome {
-    outcome.with_unknown("public_key").with_unknown("fingerprint").with("comment", args.comment.clone().unwrap_or_default())
+    outcome
+        .with_unknown("public_key")
+        .with_unknown("fingerprint")
+        .with("comment", args.comment.clone().unwrap_or_default())
 }
 
-/// Returns the key size in bits, as given or the type's default. Fails if the type does not allow it.
+/// Returns the key size in bits, as given or the type's default. Fails if the type does not allow
+/// it.
 fn size(args: &Args) -> Result<i64, ModuleError> {
     let (usual, allowed): (i64, &[i64]) = match args.kind {
         Kind::Rsa | Kind::Rsa1 => (4096, &[]),
@@ -139,19 +158,33 @@ fn size(args: &Args) -> Result<i64, ModuleError> {
     };
     let size = args.size.unwrap_or(usual);
     if size < 1024 && allowed.is_empty() || !allowed.is_empty() && !allowed.contains(&size) {
-        let sizes =
-            if allowed.is_empty() { "at least 1024".into() } else { allowed.iter().map(i64::to_string).collect::<Vec<_>>().join(", ") };
-        return Err(Failure::new(format!("size: keys of type {} cannot have {size} bits", args.kind.word()))
-            .hint(format!("{sizes} bits"))
-            .into());
+        let sizes = if allowed.is_empty() {
+            "at least 1024".into()
+        } else {
+            allowed.iter().map(i64::to_string).collect::<Vec<_>>().join(", ")
+        };
+        return Err(Failure::new(format!(
+            "size: keys of type {} cannot have {size} bits",
+            args.kind.word()
+        ))
+        .hint(format!("{sizes} bits"))
+        .into());
     }
     Ok(size)
 }
 
 /// Returns the public key of the existing private key if it can be kept, or `None` if a new key is
 /// needed. Fails if the key is unreadable or does not match and `regenerate` forbids replacing it.
-fn reusable_public_key(args: &Args, size: i64, private: Option<&[u8]>, host: &mut Host) -> Result<Option<String>, ModuleError> {
-    let Some(private) = private.filter(|_| !args.force && args.regenerate != Regenerate::Always) else { return Ok(None) };
+fn reusable_public_key(
+    args: &Args,
+    size: i64,
+    private: Option<&[u8]>,
+    host: &mut Host,
+) -> Result<Option<String>, ModuleError> {
+    let Some(private) = private.filter(|_| !args.force && args.regenerate != Regenerate::Always)
+    else {
+        return Ok(None);
+    };
     let found = host.with_private_file("key", private, |host, file| {
         let passphrase = args.passphrase.as_deref().unwrap_or_default();
         let file = file.display().to_string();
@@ -159,26 +192,37 @@ fn reusable_public_key(args: &Args, size: i64, private: Option<&[u8]>, host: &mu
         let open = host.query(&Command::new(read.into_iter().chain(["-P", ""])))?;
         if passphrase.is_empty() || open.success() {
             // An unencrypted key does not satisfy a task that sets a passphrase.
-            return Ok((passphrase.is_empty() && open.success()).then(|| Public::parse(&open.text()).key));
+            return Ok(
+                (passphrase.is_empty() && open.success()).then(|| Public::parse(&open.text()).key)
+            );
         }
         // Pass the passphrase on stdin, since every user on the host can read command lines.
-        let output = host.query(&Command { stdin: Some(format!("{passphrase}\n").into_bytes()), ..Command::new(read) })?;
+        let output = host.query(&Command {
+            stdin: Some(format!("{passphrase}\n").into_bytes()),
+            ..Command::new(read)
+        })?;
         Ok(output.success().then(|| Public::parse(&output.text()).key))
     })?;
     let Some(key) = found else {
         let message = "Unable to read the key. The key is protected with a passphrase or broken. Will not proceed.";
         return match args.regenerate {
             Regenerate::Full => Ok(None),
-            _ => Err(Failure::new(message).hint("`regenerate: full_idempotence` makes it anew").into()),
+            _ => Err(Failure::new(message)
+                .hint("`regenerate: full_idempotence` makes it anew")
+                .into()),
         };
     };
     let (bits, _, kind) = inspect_public_key(&key, host)?;
-    if (kind == args.kind.word() && bits == size && has_requested_format(args, private)) || args.regenerate == Regenerate::Never {
+    if (kind == args.kind.word() && bits == size && has_requested_format(args, private))
+        || args.regenerate == Regenerate::Never
+    {
         return Ok(Some(key));
     }
     match args.regenerate {
         Regenerate::Fail => {
-            let failure = Failure::new(format!("Key has wrong type and/or size. Will not proceed. It is {kind} with {bits} bits"));
+            let failure = Failure::new(format!(
+                "Key has wrong type and/or size. Will not proceed. It is {kind} with {bits} bits"
+            ));
             Err(failure.hint("`regenerate: partial_idempotence` makes it anew").into())
         }
         _ => Ok(None),
@@ -188,7 +232,10 @@ fn reusable_public_key(args: &Args, size: i64, private: Option<&[u8]>, host: &mu
 /// Returns true if a private key has the requested format.
 fn has_requested_format(args: &Args, private: &[u8]) -> bool {
     let text = String::from_utf8_lossy(private);
-    let (own, plain) = (text.contains("BEGIN OPENSSH"), text.contains("BEGIN PRIVATE") || text.contains("BEGIN ENCRYPTED"));
+    let (own, plain) = (
+        text.contains("BEGIN OPENSSH"),
+        text.contains("BEGIN PRIVATE") || text.contains("BEGIN ENCRYPTED"),
+    );
     match args.private_key_format {
         // Ed25519 keys have only one format.
         _ if args.kind == Kind::Ed25519 => true,
@@ -201,15 +248,21 @@ fn has_requested_format(args: &Args, private: &[u8]) -> bool {
 
 /// Returns the size in bits, the fingerprint and the type of a public key.
 fn inspect_public_key(key: &str, host: &mut Host) -> Result<(i64, String, String), ModuleError> {
-    let command = Command { stdin: Some(format!("{key}\n").into_bytes()), ..Command::new(["ssh-keygen", "-l", "-f", "-"]) };
+    let command = Command {
+        stdin: Some(format!("{key}\n").into_bytes()),
+        ..Command::new(["ssh-keygen", "-l", "-f", "-"])
+    };
     let text = host.query(&command)?.require("ssh-keygen cannot read the key")?.text();
     let words: Vec<&str> = text.split_whitespace().collect();
-    let word = |at: Option<&&str>| at.map(|word| word.trim_matches(['(', ')']).to_lowercase()).unwrap_or_default();
+    let word = |at: Option<&&str>| {
+        at.map(|word| word.trim_matches(['(', ')']).to_lowercase()).unwrap_or_default()
+    };
     let bits = words.first().and_then(|word| word.parse().ok()).unwrap_or(0);
     Ok((bits, words.get(1).copied().unwrap_or_default().to_string(), word(words.last())))
 }
 
-/// Generates the key pair and writes it to `path` and `beside`. Returns the public key; `None` in a plan.
+/// Generates the key pair and writes it to `path` and `beside`. Returns the public key; `None` in a
+/// plan.
 fn write_new_pair(
     args: &Args,
     size: i64,
@@ -237,7 +290,16 @@ fn generate(args: &Args, size: i64, host: &mut Host) -> Result<(Vec<u8>, String)
     host.with_private_file("seat", b"", |host, seat| {
         let file = seat.with_file_name("key");
         let (size, name) = (size.to_string(), file.display().to_string());
-        let mut argv = vec!["ssh-keygen", "-q", "-t", args.kind.word(), "-C", args.comment.as_deref().unwrap_or_default(), "-f", &name];
+        let mut argv = vec![
+            "ssh-keygen",
+            "-q",
+            "-t",
+            args.kind.word(),
+            "-C",
+            args.comment.as_deref().unwrap_or_default(),
+            "-f",
+            &name,
+        ];
         if args.kind != Kind::Ed25519 {
             argv.extend(["-b", &size]);
         }
@@ -250,16 +312,30 @@ fn generate(args: &Args, size: i64, host: &mut Host) -> Result<(Vec<u8>, String)
             argv.extend(["-N", ""]);
         }
         let stdin = Some(format!("{passphrase}\n{passphrase}\n").into_bytes());
-        host.perform(&Command { stdin, ..Command::new(argv) })?.unwrap_or_default().require("ssh-keygen cannot make the key")?;
+        host.perform(&Command { stdin, ..Command::new(argv) })?
+            .unwrap_or_default()
+            .require("ssh-keygen cannot make the key")?;
         let public = host.files().read(&file.with_extension("pub"))?.unwrap_or_default();
-        Ok((host.files().read(&file)?.unwrap_or_default(), String::from_utf8_lossy(&public).into_owned()))
+        Ok((
+            host.files().read(&file)?.unwrap_or_default(),
+            String::from_utf8_lossy(&public).into_owned(),
+        ))
     })
 }
 
 /// Adds the return values `public_key`, `comment` and `fingerprint`.
-fn with_public_key(outcome: Outcome, public: &Public, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let fingerprint = if public.key.is_empty() { String::new() } else { inspect_public_key(&public.key, host)?.1 };
-    let outcome = outcome.with("public_key", public.key.as_str()).with("comment", public.comment.as_str());
+fn with_public_key(
+    outcome: Outcome,
+    public: &Public,
+    host: &mut Host,
+) -> Result<Outcome, ModuleError> {
+    let fingerprint = if public.key.is_empty() {
+        String::new()
+    } else {
+        inspect_public_key(&public.key, host)?.1
+    };
+    let outcome =
+        outcome.with("public_key", public.key.as_str()).with("comment", public.comment.as_str());
     Ok(outcome.with("fingerprint", Value::from(fingerprint)))
 }
 
@@ -272,25 +348,46 @@ mod tests {
     #[test]
     fn pairs_stay_as_long_as_they_fit() {
         let mut bench = Bench::new();
-        let key = |more: serde_json::Value| merged(json!({"path": "/scratch/id", "type": "ed25519"}), &more);
+        let key = |more: serde_json::Value| {
+            merged(json!({"path": "/scratch/id", "type": "ed25519"}), &more)
+        };
         let (outcome, changes) = bench.law(&MODULE, key(json!({})));
         assert_eq!((changes.len(), returned(&outcome, "size").as_str()), (2, "256"));
         assert!(!format!("{changes:?}").contains("PRIVATE KEY"), "a key is shown nowhere");
-        assert!(bench.tree().iter().any(|line| line.starts_with("id 600 -----BEGIN OPENSSH PRIVATE KEY")), "{:?}", bench.tree());
+        assert!(
+            bench
+                .tree()
+                .iter()
+                .any(|line| line.starts_with("id 600 -----BEGIN OPENSSH PRIVATE KEY")),
+            "{:?}",
+            bench.tree()
+        );
         let first = bench.read("id");
         let (outcome, changes) = bench.law(&MODULE, key(json!({"comment": "of me"})));
         assert_eq!((changes.len(), returned(&outcome, "comment").as_str()), (1, "of me"));
         assert!(bench.read("id.pub").unwrap().ends_with(" of me\n"));
         std::fs::remove_file(bench.path("id.pub")).unwrap();
         assert_eq!(bench.law(&MODULE, key(json!({}))).1.len(), 1, "the public key comes back");
-        assert_eq!(bench.law(&MODULE, key(json!({"type": "ecdsa", "regenerate": "never"}))).1.len(), 0);
-        assert!(bench.failure(&MODULE, key(json!({"type": "ecdsa", "regenerate": "fail"}))).contains("ed25519 with 256 bits"));
+        assert_eq!(
+            bench.law(&MODULE, key(json!({"type": "ecdsa", "regenerate": "never"}))).1.len(),
+            0
+        );
+        assert!(
+            bench
+                .failure(&MODULE, key(json!({"type": "ecdsa", "regenerate": "fail"})))
+                .contains("ed25519 with 256 bits")
+        );
         assert_eq!(bench.read("id"), first);
         bench.law(&MODULE, key(json!({"type": "ecdsa", "size": 384})));
-        bench.law(&MODULE, key(json!({"type": "ecdsa", "size": 384, "private_key_format": "pkcs8"})));
+        bench.law(
+            &MODULE,
+            key(json!({"type": "ecdsa", "size": 384, "private_key_format": "pkcs8"})),
+        );
         assert!(bench.read("id").unwrap().contains("BEGIN PRIVATE KEY"));
         assert_ne!(bench.read("id"), first);
-        assert!(bench.failure(&MODULE, key(json!({"type": "ecdsa", "size": 100}))).contains("100 bits"));
+        assert!(
+            bench.failure(&MODULE, key(json!({"type": "ecdsa", "size": 100}))).contains("100 bits")
+        );
         assert_eq!(bench.law(&MODULE, key(json!({"state": "absent"}))).1.len(), 2);
     }
 

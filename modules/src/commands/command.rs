@@ -62,13 +62,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         host.warn(WARN.to_string());
     }
     let chdir = args.chdir.as_deref().map(|d| host.expand_home(d));
-    let conditions = Conditions { creates: args.creates.as_deref(), removes: args.removes.as_deref(), chdir: chdir.as_deref() };
+    let conditions = Conditions {
+        creates: args.creates.as_deref(),
+        removes: args.removes.as_deref(),
+        chdir: chdir.as_deref(),
+    };
     if let Some(why) = conditions.nothing_to_do(host)? {
         return Ok(skipped(shown, why));
     }
     if args.expand_argument_vars {
         for word in &mut argv {
-            *word = encoding::lossless(host.expand_home(&expand_variables(word, host)).as_os_str().as_bytes());
+            *word = encoding::lossless(
+                host.expand_home(&expand_variables(word, host)).as_os_str().as_bytes(),
+            );
         }
     }
     let stdin = input(args.stdin.as_deref(), args.stdin_add_newline);
@@ -84,7 +90,8 @@ pub(crate) const NO_COMMAND: &str = "one of the following is required: _raw_para
 /// The warning for the `warn` argument, which Ansible accepted until version 2.13.
 pub(crate) const WARN: &str = "the argument `warn` has no effect any more: leave it out";
 
-/// Returns the argv to run, from `argv`, `cmd` or the free-form line, and the same as the return value `cmd`.
+/// Returns the argv to run, from `argv`, `cmd` or the free-form line, and the same as the return
+/// value `cmd`.
 fn line(args: &Args) -> Result<(Vec<String>, Value), ModuleError> {
     let argv = match (&args.argv, args.cmd.as_ref().or(args.raw_line())) {
         (Some(_), Some(_)) => {
@@ -93,9 +100,8 @@ fn line(args: &Args) -> Result<(Vec<String>, Value), ModuleError> {
                 .into());
         }
         (Some(list), None) => list.iter().map(|v| v.reveal().to_string()).collect(),
-        (None, Some(line)) => {
-            shell_words::split(line).map_err(|why| ModuleError::failed(format!("cannot split the line `{line}`: {why}")))?
-        }
+        (None, Some(line)) => shell_words::split(line)
+            .map_err(|why| ModuleError::failed(format!("cannot split the line `{line}`: {why}")))?,
         (None, None) => Vec::new(),
     };
     if argv.first().is_none_or(String::is_empty) {
@@ -134,14 +140,22 @@ pub(crate) struct Reason {
 }
 
 impl Conditions<'_> {
-    /// Returns why `creates` or `removes` skips the command, or `None` if it has to run. Checks the files in plans too.
+    /// Returns why `creates` or `removes` skips the command, or `None` if it has to run. Checks the
+    /// files in plans too.
     pub(crate) fn nothing_to_do(&self, host: &mut Host) -> Result<Option<Reason>, ModuleError> {
         let did = if host.is_live() { "Did" } else { "Would" };
         if let Some(creates) = self.creates
             && self.exists(host, creates)?
         {
-            let (message, stdout) = (format!("{did} not run command since '{creates}' exists"), format!("skipped, since {creates} exists"));
-            return Ok(Some(Reason { message, stdout, of_script: format!("{creates} exists, matching creates option") }));
+            let (message, stdout) = (
+                format!("{did} not run command since '{creates}' exists"),
+                format!("skipped, since {creates} exists"),
+            );
+            return Ok(Some(Reason {
+                message,
+                stdout,
+                of_script: format!("{creates} exists, matching creates option"),
+            }));
         }
         let guessed = host.taken();
         if let Some(removes) = self.removes
@@ -154,16 +168,25 @@ impl Conditions<'_> {
             }
             let message = format!("{did} not run command since '{removes}' does not exist");
             let stdout = format!("skipped, since {removes} does not exist");
-            return Ok(Some(Reason { message, stdout, of_script: format!("{removes} does not exist, matching removes option") }));
+            return Ok(Some(Reason {
+                message,
+                stdout,
+                of_script: format!("{removes} does not exist, matching removes option"),
+            }));
         }
         Ok(None)
     }
 
-    /// Returns true if any path matches the glob pattern, which may begin with `~` or be relative to `chdir`.
+    /// Returns true if any path matches the glob pattern, which may begin with `~` or be relative
+    /// to `chdir`.
     fn exists(&self, host: &mut Host, pattern: &str) -> Result<bool, ModuleError> {
         let mut path = host.expand_home(pattern);
         if path.is_relative() {
-            let base = self.chdir.map(Path::to_path_buf).or_else(|| std::env::current_dir().ok()).unwrap_or_else(|| "/".into());
+            let base = self
+                .chdir
+                .map(Path::to_path_buf)
+                .or_else(|| std::env::current_dir().ok())
+                .unwrap_or_else(|| "/".into());
             path = base.join(path);
         }
         Ok(!matches(host, &path)?.is_empty())
@@ -174,7 +197,12 @@ impl Conditions<'_> {
 pub(crate) fn matches(host: &mut Host, pattern: &Path) -> Result<Vec<PathBuf>, ModuleError> {
     let magic = |name: &str| name.contains(['*', '?', '[']);
     if !magic(&pattern.to_string_lossy()) {
-        return Ok(host.files().stat(pattern)?.map(|_| pattern.to_path_buf()).into_iter().collect());
+        return Ok(host
+            .files()
+            .stat(pattern)?
+            .map(|_| pattern.to_path_buf())
+            .into_iter()
+            .collect());
     }
     let mut found = vec![PathBuf::from("/")];
     for part in pattern.components().skip(1) {
@@ -185,8 +213,15 @@ pub(crate) fn matches(host: &mut Host, pattern: &Path) -> Result<Vec<PathBuf>, M
             if magic(&part) {
                 let names = host.files().names(&folder).ok().flatten().unwrap_or_default();
                 let hidden = part.starts_with('.');
-                let fitting = |name: &str| (hidden || !name.starts_with('.')) && wildcard::matches(&part, name);
-                next.extend(names.iter().filter(|name| fitting(&name.to_string_lossy())).map(|name| folder.join(name)));
+                let fitting = |name: &str| {
+                    (hidden || !name.starts_with('.')) && wildcard::matches(&part, name)
+                };
+                next.extend(
+                    names
+                        .iter()
+                        .filter(|name| fitting(&name.to_string_lossy()))
+                        .map(|name| folder.join(name)),
+                );
             } else if host.files().stat(&folder.join(name))?.is_some() {
                 next.push(folder.join(name));
             }
@@ -203,8 +238,11 @@ fn expand_variables(word: &str, host: &Host) -> String {
     while let Some(at) = rest.find('$') {
         out.push_str(&rest[..at]);
         let after = &rest[at + 1..];
-        let braced = after.strip_prefix('{').and_then(|t| t.split_once('}').map(|(name, _)| (name, name.len() + 2)));
-        let plain = after.len() - after.trim_start_matches(|c: char| c.is_ascii_alphanumeric() || c == '_').len();
+        let braced = after
+            .strip_prefix('{')
+            .and_then(|t| t.split_once('}').map(|(name, _)| (name, name.len() + 2)));
+        let plain = after.len()
+            - after.trim_start_matches(|c: char| c.is_ascii_alphanumeric() || c == '_').len();
         let (name, length) = braced.unwrap_or((&after[..plain], plain));
         match host.variable(name).filter(|_| !name.is_empty()) {
             Some(value) => out.push_str(&value),
@@ -255,8 +293,9 @@ pub(crate) fn exited(halt: ModuleError) -> ModuleError {
 
 const NON_ZERO: &str = "non-zero return code";
 
-/// Calls `execute` and builds the return values of Ansible's command modules (`rc`, `stdout`, `delta` …), failing on a non-zero exit code.
-/// They are unknown if `execute` returns `None`, as in a plan.
+/// Calls `execute` and builds the return values of Ansible's command modules (`rc`, `stdout`,
+/// `delta` …), failing on a non-zero exit code. They are unknown if `execute` returns `None`, as in
+/// a plan.
 pub(crate) fn run(
     host: &mut Host,
     cmd: Value,
@@ -270,13 +309,16 @@ pub(crate) fn run(
         return Ok(not_run(cmd));
     };
     let east = host.time_zone().0;
-    let clock = |t: SystemTime| Moment::at(t.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default(), east).stamp();
+    let clock = |t: SystemTime| {
+        Moment::at(t.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default(), east).stamp()
+    };
     let mut returns = texts(&output, strip);
     returns.insert(Value::str("cmd"), cmd);
     returns.insert(Value::str("rc"), output.code.into());
     returns.insert(Value::str("start"), clock(start).into());
     returns.insert(Value::str("end"), clock(end).into());
-    returns.insert(Value::str("delta"), delta(end.duration_since(start).unwrap_or_default()).into());
+    returns
+        .insert(Value::str("delta"), delta(end.duration_since(start).unwrap_or_default()).into());
     host.redact_output(&mut returns);
     if output.success() {
         returns.insert(Value::str("msg"), "".into());
@@ -287,11 +329,16 @@ pub(crate) fn run(
 
 /// Returns the result of a command that only the apply runs.
 fn not_run(cmd: Value) -> Outcome {
-    let unknown = ["rc", "stdout", "stdout_lines", "stderr", "stderr_lines", "start", "end", "delta"];
-    unknown.iter().fold(Outcome::new().with("cmd", cmd), |o, name| o.with_unknown(name)).with("msg", "")
+    let unknown =
+        ["rc", "stdout", "stdout_lines", "stderr", "stderr_lines", "start", "end", "delta"];
+    unknown
+        .iter()
+        .fold(Outcome::new().with("cmd", cmd), |o, name| o.with_unknown(name))
+        .with("msg", "")
 }
 
-/// Replaces the result of a command that a plan has run with an unknown one, because the apply may get another.
+/// Replaces the result of a command that a plan has run with an unknown one, because the apply may
+/// get another.
 pub(crate) fn unknown_result(result: Result<Outcome, ModuleError>) -> Outcome {
     let returns = match result {
         Ok(outcome) => outcome.returns,
@@ -301,11 +348,17 @@ pub(crate) fn unknown_result(result: Result<Outcome, ModuleError>) -> Outcome {
     not_run(returns.get("cmd").cloned().unwrap_or_default())
 }
 
-/// Adds `cmd`, `rc` 2 and empty `stdout` and `stderr`, where missing, to the failure of a command that could not start.
+/// Adds `cmd`, `rc` 2 and empty `stdout` and `stderr`, where missing, to the failure of a command
+/// that could not start.
 fn could_not_start(halt: ModuleError, cmd: &Value) -> ModuleError {
     match halt {
         ModuleError::Failed(mut failure) => {
-            for (name, value) in [("cmd", cmd.clone()), ("rc", 2.into()), ("stdout", "".into()), ("stderr", "".into())] {
+            for (name, value) in [
+                ("cmd", cmd.clone()),
+                ("rc", 2.into()),
+                ("stdout", "".into()),
+                ("stderr", "".into()),
+            ] {
                 failure.returns.entry(Value::str(name)).or_insert(value);
             }
             ModuleError::Failed(failure)
@@ -314,10 +367,14 @@ fn could_not_start(halt: ModuleError, cmd: &Value) -> ModuleError {
     }
 }
 
-/// Returns the return values `stdout` and `stderr`, without trailing newlines if `strip`. The receiver derives their `_lines`.
+/// Returns the return values `stdout` and `stderr`, without trailing newlines if `strip`. The
+/// receiver derives their `_lines`.
 pub(crate) fn texts(output: &Output, strip: bool) -> Map {
     let mut returns = Map::default();
-    for (name, text) in [("stdout", encoding::lossless(&output.stdout)), ("stderr", encoding::lossless(&output.stderr))] {
+    for (name, text) in [
+        ("stdout", encoding::lossless(&output.stdout)),
+        ("stderr", encoding::lossless(&output.stderr)),
+    ] {
         let text = if strip { text.trim_end_matches(['\r', '\n']) } else { &text };
         returns.insert(Value::str(name), text.into());
     }
@@ -345,7 +402,11 @@ mod tests {
 
     #[test]
     fn output_as_ansible_returns_it() {
-        let output = Output { stdout: b"a\nb\r\n\n".to_vec(), stderr: b"\xff".to_vec(), ..Output::default() };
+        let output = Output {
+            stdout: b"a\nb\r\n\n".to_vec(),
+            stderr: b"\xff".to_vec(),
+            ..Output::default()
+        };
         let returns = texts(&output, true);
         assert_eq!(returns.get("stdout"), Some(&Value::str("a\nb")));
         assert_eq!(returns.get("stderr"), Some(&Value::from(encoding::lossless(b"\xff"))));

@@ -56,7 +56,9 @@ const STATUS_KEYS: [&str; 6] = ["changed", "failed", "skipped", "warnings", "dif
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let Some(blob) = &args._blob else {
-        return Err(Failure::new(format!("the module `{}` did not come along", args.module)).hint("call it by its own name").into());
+        return Err(Failure::new(format!("the module `{}` did not come along", args.module))
+            .hint("call it by its own name")
+            .into());
     };
     let source = host.content(blob)?.into_vec();
     let support = args._support.as_ref().map(|hash| host.content(hash)).transpose()?;
@@ -80,7 +82,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         package: &args._package,
         python: args._interpreter.as_deref(),
     };
-    let open = || ["changed", "msg"].iter().fold(Outcome::new(), |outcome, name| outcome.with_unknown(name));
+    let open = || {
+        ["changed", "msg"].iter().fold(Outcome::new(), |outcome, name| outcome.with_unknown(name))
+    };
     // A module with `key=value` arguments never receives the check mode flag.
     let supports_check_mode = args._aware && args._kind != Kind::Pairs;
     let Some(output) = host.run_program(&program, supports_check_mode)? else { return Ok(open()) };
@@ -95,45 +99,61 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome)
 }
 
-/// Returns the module's source with `<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>` replaced by the JSON of its arguments.
+/// Returns the module's source with `<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>` replaced by the JSON of
+/// its arguments.
 fn inserted(source: &[u8], json: &str) -> Vec<u8> {
-    String::from_utf8_lossy(source).replace("<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>", json).into_bytes()
+    String::from_utf8_lossy(source)
+        .replace("<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>", json)
+        .into_bytes()
 }
 
 /// Formats arguments as shell-quoted `name='value'` words, secrets revealed.
 fn pairs(arguments: &Map) -> String {
-    let word = |(name, value): (&Value, &Value)| format!("{name}='{}'", value.reveal().to_string().replace('\'', r"'\''"));
+    let word = |(name, value): (&Value, &Value)| {
+        format!("{name}='{}'", value.reveal().to_string().replace('\'', r"'\''"))
+    };
     arguments.iter().map(word).collect::<Vec<_>>().join(" ")
 }
 
 /// Extracts the JSON object from a module's stdout, ignoring any text around it.
 fn extract_json_object(text: &str) -> Option<Map> {
     let whole = |text: &str| Value::parse_json(text.trim()).ok()?.as_map().cloned();
-    let from_brace = || text.find('{').and_then(|at| text.rfind('}').and_then(|end| whole(text.get(at..=end)?)));
+    let from_brace =
+        || text.find('{').and_then(|at| text.rfind('}').and_then(|end| whole(text.get(at..=end)?)));
     whole(text)
-        .or_else(|| text.lines().rev().find_map(|line| whole(line).filter(|_| line.trim_start().starts_with('{'))))
+        .or_else(|| {
+            text.lines()
+                .rev()
+                .find_map(|line| whole(line).filter(|_| line.trim_start().starts_with('{')))
+        })
         .or_else(from_brace)
 }
 
-/// Turns an external module's output into the task's outcome, recording its warnings and change. Fails if it reports failure or prints no
-/// JSON object.
+/// Turns an external module's output into the task's outcome, recording its warnings and change.
+/// Fails if it reports failure or prints no JSON object.
 fn parse_result(args: &Args, host: &mut Host, output: &Output) -> Result<Outcome, ModuleError> {
     let text = output.text();
     let Some(result) = extract_json_object(&text) else {
         let said = if output.stderr.is_empty() { text.clone() } else { output.errors() };
         let last = said.trim_end().lines().last().unwrap_or_default().to_string();
-        return Err(Failure::new(format!("the module `{}` ended without a result (exit code {}): {last}", args.module, output.code))
-            .with("module_stdout", text)
-            .with("module_stderr", output.errors())
-            .with("rc", output.code)
-            .with("msg", "MODULE FAILURE\nSee stdout/stderr for the exact error")
-            .into());
+        return Err(Failure::new(format!(
+            "the module `{}` ended without a result (exit code {}): {last}",
+            args.module, output.code
+        ))
+        .with("module_stdout", text)
+        .with("module_stderr", output.errors())
+        .with("rc", output.code)
+        .with("msg", "MODULE FAILURE\nSee stdout/stderr for the exact error")
+        .into());
     };
     if let Some(rest) = text.rsplit('}').next().map(str::trim).filter(|rest| !rest.is_empty()) {
         host.warn(format!("Module invocation had junk after the JSON data: {rest}"));
     }
-    let flag =
-        |name: &str| result.get(name).is_some_and(|value| <bool as protocol::arguments::FromValue>::from_value(value).unwrap_or(false));
+    let flag = |name: &str| {
+        result.get(name).is_some_and(|value| {
+            <bool as protocol::arguments::FromValue>::from_value(value).unwrap_or(false)
+        })
+    };
     for warning in result.get("warnings").and_then(Value::as_list).unwrap_or_default() {
         host.warn(warning.to_string());
     }
@@ -153,17 +173,24 @@ fn parse_result(args: &Args, host: &mut Host, output: &Output) -> Result<Outcome
         None => result.get("rc").and_then(Value::as_int).is_some_and(|rc| rc != 0),
     };
     if failed {
-        let message = result.get("msg").map_or_else(|| format!("the module `{}` failed", args.module), ToString::to_string);
+        let message = result
+            .get("msg")
+            .map_or_else(|| format!("the module `{}` failed", args.module), ToString::to_string);
         return Err(Failure { returns, ..Failure::new(message) }.into());
     }
     Ok(Outcome { returns, skipped: flag("skipped"), warnings: Vec::new() })
 }
 
-/// Builds the change that an external module reports, named by its argument `path`, `dest` or `name`, with its diff if it has one.
+/// Builds the change that an external module reports, named by its argument `path`, `dest` or
+/// `name`, with its diff if it has one.
 fn change(args: &Args, result: &Map) -> Change {
-    let named = ["path", "dest", "name"].iter().find_map(|name| args.arguments.get(*name)).map(|value| value.redacted().to_string());
+    let named = ["path", "dest", "name"]
+        .iter()
+        .find_map(|name| args.arguments.get(*name))
+        .map(|value| value.redacted().to_string());
     let mut change = Change::new(Action::Update, &args.module, named.unwrap_or_default());
-    let diff = result.get("diff").map(|diff| diff.as_list().and_then(<[Value]>::first).unwrap_or(diff));
+    let diff =
+        result.get("diff").map(|diff| diff.as_list().and_then(<[Value]>::first).unwrap_or(diff));
     if let Some(diff) = diff
         && let (Some(before), Some(after)) = (diff.get("before"), diff.get("after"))
     {
@@ -187,12 +214,19 @@ mod tests {
         let (outcome, changes) = bench.apply(&MODULE, args.clone());
         assert_eq!((returned(&outcome, "msg"), changes.len()), ("Hi, it's me!".into(), 1));
         let planned = bench.run(false, &MODULE, args);
-        assert!(planned.result.is_ok_and(|outcome| outcome.returns.get("msg").is_some_and(|msg| msg.first_unknown().is_some())));
-        let json_args = bench.blob(b"#!/bin/sh\n# WANT_JSON\necho '{\"got\": '; cat \"$1\"; echo '}'\n");
-        let (outcome, changes) = bench.apply(&MODULE, json!({"module": "echo", "arguments": {"a": [1]}, "_blob": json_args}));
+        assert!(planned.result.is_ok_and(|outcome| {
+            outcome.returns.get("msg").is_some_and(|msg| msg.first_unknown().is_some())
+        }));
+        let json_args =
+            bench.blob(b"#!/bin/sh\n# WANT_JSON\necho '{\"got\": '; cat \"$1\"; echo '}'\n");
+        let (outcome, changes) = bench
+            .apply(&MODULE, json!({"module": "echo", "arguments": {"a": [1]}, "_blob": json_args}));
         assert_eq!((returned(&outcome, "got"), changes.len()), ("{'a': [1]}".into(), 0));
         let inserted = bench.blob(b"#!/bin/sh\necho '<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>'\n");
-        let (outcome, _) = bench.apply(&MODULE, json!({"module": "e", "arguments": {"b": "c"}, "_blob": inserted, "_kind": "inserted"}));
+        let (outcome, _) = bench.apply(
+            &MODULE,
+            json!({"module": "e", "arguments": {"b": "c"}, "_blob": inserted, "_kind": "inserted"}),
+        );
         assert_eq!(returned(&outcome, "b"), "c");
     }
 
@@ -201,17 +235,26 @@ mod tests {
         let mut bench = Bench::new();
         let talks = bench.blob(b"#!/bin/sh\necho first; echo '{\"changed\": false}'; echo last\n");
         bench.apply(&MODULE, json!({"module": "t", "_blob": talks}));
-        assert_eq!(bench.host.take_warnings(), ["Module invocation had junk after the JSON data: last"]);
+        assert_eq!(
+            bench.host.take_warnings(),
+            ["Module invocation had junk after the JSON data: last"]
+        );
     }
 
     #[test]
     fn tells_failures() {
         let mut bench = Bench::new();
-        let fails = bench.blob(b"#!/bin/sh\necho '{\"failed\": true, \"msg\": \"no\", \"rc\": 3}'; exit 1\n");
-        let Err(ModuleError::Failed(failure)) = bench.run(true, &MODULE, json!({"module": "f", "_blob": fails})).result else {
+        let fails = bench
+            .blob(b"#!/bin/sh\necho '{\"failed\": true, \"msg\": \"no\", \"rc\": 3}'; exit 1\n");
+        let Err(ModuleError::Failed(failure)) =
+            bench.run(true, &MODULE, json!({"module": "f", "_blob": fails})).result
+        else {
             panic!("it fails")
         };
-        assert_eq!((failure.message.as_str(), failure.returns.get("rc").map(ToString::to_string)), ("no", Some("3".into())));
+        assert_eq!(
+            (failure.message.as_str(), failure.returns.get("rc").map(ToString::to_string)),
+            ("no", Some("3".into()))
+        );
         let mute = bench.blob(b"#!/bin/sh\necho broken >&2; exit 4\n");
         let said = bench.failure(&MODULE, json!({"module": "f", "_blob": mute}));
         assert_eq!(said, "the module `f` ended without a result (exit code 4): broken");
@@ -223,11 +266,20 @@ mod tests {
         let run = |plans: bool| {
             let mut bench = Bench::new();
             let blob = bench.blob(b"#!/bin/sh\n# WANT_JSON\necho '{\"skipped\": true, \"msg\": \"does not support check mode\"}'\n");
-            bench.run(false, &MODULE, json!({"module": "f", "_blob": blob, "_aware": true, "_plans": plans}))
+            bench.run(
+                false,
+                &MODULE,
+                json!({"module": "f", "_blob": blob, "_aware": true, "_plans": plans}),
+            )
         };
         let planned = run(true);
-        assert_eq!((planned.changes[0].action, planned.changes[0].name.as_str()), (protocol::change::Action::Run, "f"));
-        assert!(planned.result.is_ok_and(|outcome| !outcome.skipped && outcome.returns["changed"].first_unknown().is_some()));
+        assert_eq!(
+            (planned.changes[0].action, planned.changes[0].name.as_str()),
+            (protocol::change::Action::Run, "f")
+        );
+        assert!(planned.result.is_ok_and(
+            |outcome| !outcome.skipped && outcome.returns["changed"].first_unknown().is_some()
+        ));
         // In an apply, a check mode task is skipped, as in Ansible.
         assert!(run(false).result.is_ok_and(|outcome| outcome.skipped));
     }
@@ -237,7 +289,8 @@ mod tests {
         let mut bench = Bench::new();
         let blob =
             bench.blob(b"#!/bin/sh\n# WANT_JSON check_mode\necho '{\"changed\": true, \"diff\": {\"before\": \"a\", \"after\": \"b\"}}'\n");
-        let args = json!({"module": "f", "arguments": {"name": "x"}, "_blob": blob, "_aware": true});
+        let args =
+            json!({"module": "f", "arguments": {"name": "x"}, "_blob": blob, "_aware": true});
         let planned = bench.run(false, &MODULE, args.clone());
         let (_, changes) = bench.apply(&MODULE, args);
         assert_eq!((planned.changes.len(), &planned.changes), (1, &changes));

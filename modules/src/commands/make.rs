@@ -43,20 +43,31 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .with("file", args.file.clone())
         .with("jobs", args.jobs.map_or(Value::Null, Value::from))
         .with("target", args.target.clone())
-        .with("targets", args.targets.clone().map(|targets| Value::list(targets.into_iter().map(Value::from))).unwrap_or(Value::Null))
+        .with(
+            "targets",
+            args.targets
+                .clone()
+                .map(|targets| Value::list(targets.into_iter().map(Value::from)))
+                .unwrap_or(Value::Null),
+        )
         .with("params", args.params.clone().map_or(Value::Null, Value::from));
     let asked = host.query(&question)?;
     if asked.success() {
-        return Ok(outcome.with("stdout", asked.text().trim_end()).with("stderr", asked.errors().trim_end()));
+        return Ok(outcome
+            .with("stdout", asked.text().trim_end())
+            .with("stderr", asked.errors().trim_end()));
     }
     let Some(output) = host.execute(&command)? else {
-        return Ok(["stdout", "stderr"].iter().fold(outcome, |outcome, name| outcome.with_unknown(name)));
+        return Ok(["stdout", "stderr"]
+            .iter()
+            .fold(outcome, |outcome, name| outcome.with_unknown(name)));
     };
     let output = output.require("`make` failed")?;
     Ok(outcome.with("stdout", output.text().trim_end()).with("stderr", output.errors().trim_end()))
 }
 
-/// Builds the argv of `make`; `question` adds `--question`, which only checks whether the targets are up to date.
+/// Builds the argv of `make`; `question` adds `--question`, which only checks whether the targets
+/// are up to date.
 fn words(args: &Args, question: bool) -> Vec<String> {
     let mut words = vec![args.make.clone().unwrap_or_else(|| "make".into())];
     if question {
@@ -87,7 +98,9 @@ mod tests {
 
     #[test]
     fn writes_the_line() {
-        let given = Value::from_json(&json!({"chdir": "/x", "targets": ["a", "b"], "params": {"V": 1, "Q": null}, "jobs": 2, "file": "M"}));
+        let given = Value::from_json(
+            &json!({"chdir": "/x", "targets": ["a", "b"], "params": {"V": 1, "Q": null}, "jobs": 2, "file": "M"}),
+        );
         let args = Args::parse("make", given.as_map().expect("an object")).expect("valid");
         assert_eq!(words(&args, true).join(" "), "make --question -j 2 -f M a b V=1 Q");
     }
@@ -97,8 +110,12 @@ mod tests {
         let mut bench = Bench::new();
         // A fake `make`, which test machines may lack: the target `made` is up to date once it
         // exists.
-        bench.program("make", "#!/bin/sh\ncase \"$1\" in --question) test -e made ;; *) touch made ;; esac\n");
-        let (_, changes) = bench.law(&MODULE, json!({"chdir": "/scratch", "make": "/scratch/make", "target": "made"}));
+        bench.program(
+            "make",
+            "#!/bin/sh\ncase \"$1\" in --question) test -e made ;; *) touch made ;; esac\n",
+        );
+        let (_, changes) = bench
+            .law(&MODULE, json!({"chdir": "/scratch", "make": "/scratch/make", "target": "made"}));
         assert_eq!((changes.len(), bench.read("made").as_deref()), (1, Some("")));
     }
 }

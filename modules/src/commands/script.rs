@@ -45,17 +45,36 @@ pub const NO_SCRIPT: &str = "one of the following is required: _raw_params, cmd"
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let line = args.cmd.as_ref().or(args._raw_params.as_ref()).filter(|l| !l.trim().is_empty());
-    let line =
-        line.ok_or_else(|| Failure::new("no script given").hint("write its path after `script:` or as `cmd`").with("msg", NO_SCRIPT))?;
-    let words = shell_words::split(line).map_err(|why| ModuleError::failed(format!("cannot split the line `{line}`: {why}")))?;
-    let name = args._source_name.as_deref().or(words.first().map(String::as_str)).unwrap_or("script").to_string();
+    let line = line.ok_or_else(|| {
+        Failure::new("no script given")
+            .hint("write its path after `script:` or as `cmd`")
+            .with("msg", NO_SCRIPT)
+    })?;
+    let words = shell_words::split(line)
+        .map_err(|why| ModuleError::failed(format!("cannot split the line `{line}`: {why}")))?;
+    let name = args
+        ._source_name
+        .as_deref()
+        .or(words.first().map(String::as_str))
+        .unwrap_or("script")
+        .to_string();
     let chdir = args.chdir.as_deref().map(|d| host.expand_home(d));
-    let conditions = Conditions { creates: args.creates.as_deref(), removes: args.removes.as_deref(), chdir: chdir.as_deref() };
+    let conditions = Conditions {
+        creates: args.creates.as_deref(),
+        removes: args.removes.as_deref(),
+        chdir: chdir.as_deref(),
+    };
     if let Some(why) = conditions.nothing_to_do(host)? {
         let said = why.of_script.clone();
         return Ok(skipped(Value::str(line), why).with("msg", said));
     }
-    let blob = args._blob.as_deref().ok_or_else(|| ModuleError::failed(format!("the script {name} did not come along")))?;
-    let interpreter = shell_words::split(args.executable.as_deref().unwrap_or_default()).unwrap_or_default();
-    run(host, Value::str(line), false, |host| host.execute_script(&name, blob, &interpreter, words.get(1..).unwrap_or_default(), chdir))
+    let blob = args
+        ._blob
+        .as_deref()
+        .ok_or_else(|| ModuleError::failed(format!("the script {name} did not come along")))?;
+    let interpreter =
+        shell_words::split(args.executable.as_deref().unwrap_or_default()).unwrap_or_default();
+    run(host, Value::str(line), false, |host| {
+        host.execute_script(&name, blob, &interpreter, words.get(1..).unwrap_or_default(), chdir)
+    })
 }

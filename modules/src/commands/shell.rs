@@ -52,7 +52,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.warn.is_some() {
         host.warn(WARN.to_string());
     }
-    let Some(line) = args.cmd.as_ref().or(args._raw_params.as_ref()).filter(|l| !l.trim().is_empty()) else {
+    let Some(line) =
+        args.cmd.as_ref().or(args._raw_params.as_ref()).filter(|l| !l.trim().is_empty())
+    else {
         return Err(Failure::new("no command given")
             .hint("write it after `shell:` or as `cmd`")
             .with("msg", NO_COMMAND)
@@ -60,12 +62,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .into());
     };
     let chdir = args.chdir.as_deref().map(|d| host.expand_home(d));
-    let conditions = Conditions { creates: args.creates.as_deref(), removes: args.removes.as_deref(), chdir: chdir.as_deref() };
+    let conditions = Conditions {
+        creates: args.creates.as_deref(),
+        removes: args.removes.as_deref(),
+        chdir: chdir.as_deref(),
+    };
     if let Some(why) = conditions.nothing_to_do(host)? {
         return Ok(skipped(Value::str(line), why));
     }
     let shell = args.executable.as_deref().unwrap_or("/bin/sh");
     let stdin = input(args.stdin.as_deref(), args.stdin_add_newline);
     let command = Command { cwd: chdir.clone(), stdin, ..Command::new([shell, "-c", line]) };
-    run(host, Value::str(line), args.strip_empty_ends, |host| host.execute(&command)).map_err(exited)
+    run(host, Value::str(line), args.strip_empty_ends, |host| host.execute(&command))
+        .map_err(exited)
 }

@@ -68,7 +68,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.port.is_none() && args.path.is_none() {
         host.rest(Duration::from_secs(args.delay.saturating_add(args.timeout)))?;
     } else {
-        let pattern = args.search_regex.as_deref().map(|source| Pattern::new(source, Flags { multiline: true, ..Flags::default() }));
+        let pattern = args
+            .search_regex
+            .as_deref()
+            .map(|source| Pattern::new(source, Flags { multiline: true, ..Flags::default() }));
         let pattern = pattern.transpose().map_err(ModuleError::failed)?;
         let patience = Patience {
             delay: Duration::from_secs(args.delay),
@@ -78,11 +81,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let look = |host: &mut Host| -> Result<Option<()>, ModuleError> {
             let so = match (&args.path, args.port) {
                 (Some(path), _) => file_is_ready(args, host, path, pattern.as_ref(), &groups)?,
-                (None, port) => port_is_ready(args, host, port.unwrap_or_default(), pattern.as_ref(), &groups)?,
+                (None, port) => {
+                    port_is_ready(args, host, port.unwrap_or_default(), pattern.as_ref(), &groups)?
+                }
             };
             Ok(so.then_some(()))
         };
-        if host.wait_until(patience, &format!("whether {}", describe_condition(args)), look)?.is_none() {
+        if host
+            .wait_until(patience, &format!("whether {}", describe_condition(args)), look)?
+            .is_none()
+        {
             let message = args.msg.clone().unwrap_or_else(|| timeout_message(args));
             return Err(Failure::new(message).with("elapsed", began.elapsed().as_secs()).into());
         }
@@ -100,10 +108,18 @@ struct Groups {
 fn refuse_contradictions(args: &Args) -> Result<(), ModuleError> {
     let refused = |message: &str| Err(ModuleError::failed(message));
     match (&args.path, args.port, args.state) {
-        (Some(_), Some(_), _) => refused("port and path parameter can not both be passed to wait_for"),
-        (Some(_), _, State::Stopped) => refused("state=stopped should only be used for checking a port in the wait_for module"),
-        (Some(_), _, State::Drained) => refused("state=drained should only be used for checking a port in the wait_for module"),
-        _ if args.exclude_hosts.is_some() && args.state != State::Drained => refused("exclude_hosts should only be with state=drained"),
+        (Some(_), Some(_), _) => {
+            refused("port and path parameter can not both be passed to wait_for")
+        }
+        (Some(_), _, State::Stopped) => {
+            refused("state=stopped should only be used for checking a port in the wait_for module")
+        }
+        (Some(_), _, State::Drained) => {
+            refused("state=drained should only be used for checking a port in the wait_for module")
+        }
+        _ if args.exclude_hosts.is_some() && args.state != State::Drained => {
+            refused("exclude_hosts should only be with state=drained")
+        }
         _ => Ok(()),
     }
 }
@@ -116,7 +132,11 @@ fn host_and_port(args: &Args) -> String {
 /// Describes the awaited condition for messages, e.g. `/run/app.pid is there`.
 fn describe_condition(args: &Args) -> String {
     match &args.path {
-        Some(path) => format!("{} is {}", path.display(), if args.state == State::Absent { "gone" } else { "there" }),
+        Some(path) => format!(
+            "{} is {}",
+            path.display(),
+            if args.state == State::Absent { "gone" } else { "there" }
+        ),
         None => format!("{} is {}", host_and_port(args), args.state.word()),
     }
 }
@@ -124,12 +144,22 @@ fn describe_condition(args: &Args) -> String {
 /// Returns the default failure message for a timeout, worded as in Ansible.
 fn timeout_message(args: &Args) -> String {
     match (&args.path, &args.search_regex, args.state) {
-        (Some(path), _, State::Absent) => format!("Timeout when waiting for {} to be absent.", path.display()),
-        (Some(path), Some(regex), _) => format!("Timeout when waiting for search string {regex} in {}", path.display()),
+        (Some(path), _, State::Absent) => {
+            format!("Timeout when waiting for {} to be absent.", path.display())
+        }
+        (Some(path), Some(regex), _) => {
+            format!("Timeout when waiting for search string {regex} in {}", path.display())
+        }
         (Some(path), None, _) => format!("Timeout when waiting for file {}", path.display()),
-        (None, _, State::Absent | State::Stopped) => format!("Timeout when waiting for {} to stop.", host_and_port(args)),
-        (None, _, State::Drained) => format!("Timeout when waiting for {} to drain", host_and_port(args)),
-        (None, Some(regex), _) => format!("Timeout when waiting for search string {regex} in {}", host_and_port(args)),
+        (None, _, State::Absent | State::Stopped) => {
+            format!("Timeout when waiting for {} to stop.", host_and_port(args))
+        }
+        (None, _, State::Drained) => {
+            format!("Timeout when waiting for {} to drain", host_and_port(args))
+        }
+        (None, Some(regex), _) => {
+            format!("Timeout when waiting for search string {regex} in {}", host_and_port(args))
+        }
         (None, None, _) => format!("Timeout when waiting for {}", host_and_port(args)),
     }
 }
@@ -139,7 +169,8 @@ fn search(pattern: &Pattern, text: &str, groups: &RefCell<Groups>) -> bool {
     let Some(found) = pattern.search(text) else {
         return false;
     };
-    let text_of = |group: Option<fancy_regex::Match<'_>>| Value::from(group.map(|m| m.as_str().to_string()));
+    let text_of =
+        |group: Option<fancy_regex::Match<'_>>| Value::from(group.map(|m| m.as_str().to_string()));
     *groups.borrow_mut() = Groups {
         listed: (1..found.len()).map(|number| text_of(found.get(number))).collect(),
         named: pattern.names().map(|name| (name.to_string(), text_of(found.name(name)))).collect(),
@@ -147,7 +178,8 @@ fn search(pattern: &Pattern, text: &str, groups: &RefCell<Groups>) -> bool {
     true
 }
 
-/// Returns true if the file is in the awaited state: absent, or present and matching the pattern, if there is one.
+/// Returns true if the file is in the awaited state: absent, or present and matching the pattern,
+/// if there is one.
 fn file_is_ready(
     args: &Args,
     host: &mut Host,
@@ -164,7 +196,8 @@ fn file_is_ready(
     Ok(search(pattern, &String::from_utf8_lossy(&bytes), groups))
 }
 
-/// Returns true if the port is in the awaited state: closed, drained, or open and sending text that matches the pattern, if there is one.
+/// Returns true if the port is in the awaited state: closed, drained, or open and sending text that
+/// matches the pattern, if there is one.
 fn port_is_ready(
     args: &Args,
     host: &mut Host,
@@ -184,25 +217,34 @@ fn port_is_ready(
     })
 }
 
-/// Counts the connections that keep a local port from being drained, from `/proc/net/tcp` and `tcp6`.
+/// Counts the connections that keep a local port from being drained, from `/proc/net/tcp` and
+/// `tcp6`.
 fn connections(args: &Args, host: &mut Host, port: u16) -> Result<usize, ModuleError> {
     let mut excluded = Vec::new();
     for name in args.exclude_hosts.iter().flatten() {
         match host.addresses_of(name) {
             // A missing exclusion can only make the wait longer, so do not fail.
-            Err(ModuleError::Failed(failure)) => host.warn(format!("`exclude_hosts`: {}", failure.message)),
+            Err(ModuleError::Failed(failure)) => {
+                host.warn(format!("`exclude_hosts`: {}", failure.message))
+            }
             found => excluded.extend(found?),
         }
     }
     let mut count = 0;
     for table in ["/proc/net/tcp", "/proc/net/tcp6"] {
         let bytes = host.files().read(Path::new(table))?.unwrap_or_default();
-        count += count_active(&String::from_utf8_lossy(&bytes), port, &args.active_connection_states, &excluded);
+        count += count_active(
+            &String::from_utf8_lossy(&bytes),
+            port,
+            &args.active_connection_states,
+            &excluded,
+        );
     }
     Ok(count)
 }
 
-/// Counts the rows of a `/proc/net/tcp` table with this local port, one of these states and a peer not in `excluded`.
+/// Counts the rows of a `/proc/net/tcp` table with this local port, one of these states and a peer
+/// not in `excluded`.
 fn count_active(table: &str, port: u16, states: &[String], excluded: &[IpAddr]) -> usize {
     const NAMES: [&str; 11] = [
         "ESTABLISHED",
@@ -227,17 +269,24 @@ fn count_active(table: &str, port: u16, states: &[String], excluded: &[IpAddr]) 
     table.lines().skip(1).filter(|line| counts(line).unwrap_or(false)).count()
 }
 
-/// Parses an address as `/proc/net/tcp` and `tcp6` write it: words of 32 bits in hex, each in the host's byte order. An IPv4 peer of an IPv6
-/// socket is returned as IPv4.
+/// Parses an address as `/proc/net/tcp` and `tcp6` write it: words of 32 bits in hex, each in the
+/// host's byte order. An IPv4 peer of an IPv6 socket is returned as IPv4.
 fn parse_address(hex: &str) -> Option<IpAddr> {
     let word = |at: usize| Some(u32::from_str_radix(hex.get(at..at + 8)?, 16).ok()?.to_ne_bytes());
     let bytes = (0..hex.len()).step_by(8).map(word).collect::<Option<Vec<_>>>()?.concat();
-    let address = <[u8; 4]>::try_from(&bytes[..]).map(IpAddr::from).or_else(|_| <[u8; 16]>::try_from(&bytes[..]).map(IpAddr::from));
+    let address = <[u8; 4]>::try_from(&bytes[..])
+        .map(IpAddr::from)
+        .or_else(|_| <[u8; 16]>::try_from(&bytes[..]).map(IpAddr::from));
     Some(address.ok()?.to_canonical())
 }
 
 /// Builds the return values of a successful wait, with the file's attributes if `path` is given.
-fn build_outcome(args: &Args, host: &mut Host, groups: &Groups, began: Instant) -> Result<Outcome, ModuleError> {
+fn build_outcome(
+    args: &Args,
+    host: &mut Host,
+    groups: &Groups,
+    began: Instant,
+) -> Result<Outcome, ModuleError> {
     let path = args.path.as_ref().map(|path| path.display().to_string());
     let outcome = Outcome::new()
         .with("state", args.state.word())
@@ -265,11 +314,22 @@ mod tests {
     fn waits_for_files() {
         let mut bench = Bench::new();
         bench.write("f", "port = 80\n");
-        let (outcome, _) = bench.law(&MODULE, json!({"path": "/scratch/f", "search_regex": r"^port = (?P<n>\d+)$"}));
-        assert_eq!((returned(&outcome, "match_groups"), returned(&outcome, "match_groupdict")), ("['80']".into(), "{'n': '80'}".into()));
+        let (outcome, _) = bench
+            .law(&MODULE, json!({"path": "/scratch/f", "search_regex": r"^port = (?P<n>\d+)$"}));
+        assert_eq!(
+            (returned(&outcome, "match_groups"), returned(&outcome, "match_groupdict")),
+            ("['80']".into(), "{'n': '80'}".into())
+        );
         bench.law(&MODULE, json!({"path": "/scratch/no", "state": "absent"}));
-        assert!(bench.failure(&MODULE, json!({"path": "/scratch/no", "timeout": 0})).starts_with("Timeout when waiting for file "));
-        assert!(matches!(bench.run(false, &MODULE, json!({"path": "/scratch/no"})).result, Err(ModuleError::Unknown(_))));
+        assert!(
+            bench
+                .failure(&MODULE, json!({"path": "/scratch/no", "timeout": 0}))
+                .starts_with("Timeout when waiting for file ")
+        );
+        assert!(matches!(
+            bench.run(false, &MODULE, json!({"path": "/scratch/no"})).result,
+            Err(ModuleError::Unknown(_))
+        ));
     }
 
     #[test]
@@ -294,7 +354,8 @@ mod tests {
                 let _ = stream.write_all(b"SSH-2.0-x\r\n");
             }
         });
-        let (outcome, _) = bench.apply(&MODULE, json!({"port": port, "search_regex": "SSH-(.*)-", "timeout": 20}));
+        let (outcome, _) =
+            bench.apply(&MODULE, json!({"port": port, "search_regex": "SSH-(.*)-", "timeout": 20}));
         assert_eq!(returned(&outcome, "match_groups"), "['2.0']");
         drop(greeter);
     }
@@ -306,7 +367,10 @@ mod tests {
         assert_eq!(count_active(table, 9999, &states, &[]), 1);
         assert_eq!(count_active(table, 9999, &states, &["127.0.0.1".parse().unwrap()]), 0);
         assert_eq!(count_active(table, 81, &states, &[]), 0);
-        for (hex, address) in [("00000000000000000000000001000000", "::1"), ("0000000000000000FFFF00000200007F", "127.0.0.2")] {
+        for (hex, address) in [
+            ("00000000000000000000000001000000", "::1"),
+            ("0000000000000000FFFF00000200007F", "127.0.0.2"),
+        ] {
             assert_eq!(parse_address(hex), address.parse().ok());
         }
     }
@@ -315,12 +379,16 @@ mod tests {
     fn hosts_are_excluded_by_name_too() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
-        let _both_ends = (std::net::TcpStream::connect(address).unwrap(), listener.accept().unwrap());
+        let _both_ends =
+            (std::net::TcpStream::connect(address).unwrap(), listener.accept().unwrap());
         let mut bench = Bench::new();
         let drained = |excluded: &str| json!({"port": address.port(), "state": "drained", "timeout": 1, "exclude_hosts": [excluded]});
         bench.apply(&MODULE, drained("localhost"));
         assert!(bench.failure(&MODULE, drained("::1")).contains("to drain"));
         // This name is rejected without a DNS query.
-        assert!(bench.failure(&MODULE, drained("no\0name")).contains("to drain"), "the wait goes on without it");
+        assert!(
+            bench.failure(&MODULE, drained("no\0name")).contains("to drain"),
+            "the wait goes on without it"
+        );
     }
 }

@@ -10,6 +10,11 @@ pub mod rabbitmq;
 /// the original separators.
 fn spaced_words(query: &str) -> String {
     // A keyword may directly follow a number, as in `SELECT 1INTO`.
-    let words = query.split(|c: char| !c.is_alphanumeric() && c != '_').map(|word| word.trim_start_matches(|c: char| c.is_ascii_digit()));
-    format!(" {} ", words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ").to_uppercase())
+    let words = query
+        .split(|c: char| !c.is_alphanumeric() && c != '_')
+        .map(|word| word.trim_start_matches(|c: char| c.is_ascii_digit()));
+    format!(
+        " {} ",
+        words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ").to_uppercase()
+    )
 }

@@ -35,7 +35,9 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let ttl = args.metadata_token_ttl_seconds;
     if !(1..=21600).contains(&ttl) {
-        return Err(ModuleError::failed("The option 'metadata_token_ttl_seconds' must be set between 1 and 21600 seconds."));
+        return Err(ModuleError::failed(
+            "The option 'metadata_token_ttl_seconds' must be set between 1 and 21600 seconds.",
+        ));
     }
     gather(METADATA_URL, ttl, host).map(|facts| Outcome::new().with("ansible_facts", facts))
 }
@@ -47,17 +49,28 @@ struct Collector<'a> {
     facts: Map,
 }
 
-/// Gets an IMDSv2 token from the metadata service at `root` and returns metadata, user data and tags as `ansible_ec2_…` facts.
+/// Gets an IMDSv2 token from the metadata service at `root` and returns metadata, user data and
+/// tags as `ansible_ec2_…` facts.
 fn gather(root: &str, ttl: u64, host: &mut Host) -> Result<Map, ModuleError> {
     let mut request = request(&format!("{root}/api/token"));
     request.method = "PUT".into();
     request.headers.push(("X-aws-ec2-metadata-token-ttl-seconds".into(), ttl.to_string()));
     let answer = host.question(&request)?;
     if answer.status != Some(200) {
-        let failure = Failure::new(format!("Failed to retrieve metadata token from AWS: {} {}", answer.status.unwrap_or(0), answer.reason));
-        return Err(failure.hint("is the host an instance of EC2, and is its metadata service on?").into());
+        let failure = Failure::new(format!(
+            "Failed to retrieve metadata token from AWS: {} {}",
+            answer.status.unwrap_or(0),
+            answer.reason
+        ));
+        return Err(failure
+            .hint("is the host an instance of EC2, and is its metadata service on?")
+            .into());
     }
-    let mut told = Collector { root, token: String::from_utf8_lossy(&answer.body).into_owned(), facts: Map::default() };
+    let mut told = Collector {
+        root,
+        token: String::from_utf8_lossy(&answer.body).into_owned(),
+        facts: Map::default(),
+    };
     told.folder("meta-data/", "", MAX_DEPTH, host)?;
     told.folder("dynamic/", "", MAX_DEPTH, host)?;
     told.keep("user_data", told.read("user-data", host)?.unwrap_or_default());
@@ -94,12 +107,20 @@ impl Collector<'_> {
 
     /// Stores every entry of a metadata directory as a fact prefixed with `name`, recursing up to
     /// `depth` levels.
-    fn folder(&mut self, path: &str, name: &str, depth: usize, host: &mut Host) -> Result<(), ModuleError> {
+    fn folder(
+        &mut self,
+        path: &str,
+        name: &str,
+        depth: usize,
+        host: &mut Host,
+    ) -> Result<(), ModuleError> {
         let Some(listing) = self.read(path, host)?.filter(|_| depth > 0) else { return Ok(()) };
         // Public keys are listed as `0=NAME`, which is not their path.
         for entry in listing.lines().filter(|entry| !entry.is_empty() && !entry.contains('=')) {
-            let (below, fact) =
-                (format!("{path}{}", escaped(entry.trim_end_matches('/'))), format!("{name}{}", entry.trim_end_matches('/')));
+            let (below, fact) = (
+                format!("{path}{}", escaped(entry.trim_end_matches('/'))),
+                format!("{name}{}", entry.trim_end_matches('/')),
+            );
             if entry.ends_with('/') {
                 self.folder(&format!("{below}/"), &format!("{fact}_"), depth - 1, host)?;
             } else if let Some(text) = self.read(&below, host)? {
@@ -110,7 +131,8 @@ impl Collector<'_> {
         Ok(())
     }
 
-    /// Stores the fact `ansible_ec2_NAME` and, if the text is a JSON object, one fact for each key. Marks credentials as secret.
+    /// Stores the fact `ansible_ec2_NAME` and, if the text is a JSON object, one fact for each key.
+    /// Marks credentials as secret.
     fn keep(&mut self, name: &str, text: String) {
         let name = format!("ansible_ec2_{}", name.replace(['-', ':'], "_"));
         let parts = serde_json::from_str::<Json>(&text).ok();
@@ -119,7 +141,10 @@ impl Collector<'_> {
         let hide = |value: Value, secret: bool| if secret { value.into_secret() } else { value };
         for (part, value) in parts.into_iter().flatten() {
             let secret = holds_keys && matches!(part.as_str(), "SecretAccessKey" | "Token");
-            self.facts.insert(Value::from(format!("{name}_{}", part.to_lowercase())), hide(Value::from_json(value), secret));
+            self.facts.insert(
+                Value::from(format!("{name}_{}", part.to_lowercase())),
+                hide(Value::from_json(value), secret),
+            );
         }
         self.facts.insert(Value::from(name), hide(text.into(), holds_keys));
     }
@@ -140,7 +165,11 @@ mod tests {
             ("/meta-data/security-groups", ok, "web\ndefault"),
             ("/meta-data/iam/", ok, "security-credentials/"),
             ("/meta-data/iam/security-credentials/", ok, "web"),
-            ("/meta-data/iam/security-credentials/web", ok, r#"{"Code": "Success", "SecretAccessKey": "hidden", "Token": "hidden"}"#),
+            (
+                "/meta-data/iam/security-credentials/web",
+                ok,
+                r#"{"Code": "Success", "SecretAccessKey": "hidden", "Token": "hidden"}"#,
+            ),
             ("/meta-data/network/", ok, "02:29/"),
             ("/meta-data/network/02%3A29/", ok, "device-number"),
             ("/meta-data/network/02%3A29/device-number", ok, "0"),
@@ -151,7 +180,9 @@ mod tests {
             ("/user-data", ok, "#!/bin/sh\n"),
         ]);
         let facts = Value::from(gather(&server.url, 60, &mut Bench::new().host).expect("facts"));
-        let fact = |name: &str| facts.get(&format!("ansible_ec2_{name}")).map(ToString::to_string).unwrap_or_default();
+        let fact = |name: &str| {
+            facts.get(&format!("ansible_ec2_{name}")).map(ToString::to_string).unwrap_or_default()
+        };
         for (name, value) in [
             ("ami_id", "ami-1"),
             ("security_groups", "web,default"),

@@ -35,7 +35,9 @@ const MISSING: &str = "One or more supplied key could not be found in the databa
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.split.as_deref() == Some("") {
-        return Err(Failure::new("Invalid split value. The value must be a non-empty string").into());
+        return Err(
+            Failure::new("Invalid split value. The value must be a non-empty string").into()
+        );
     }
     let mut argv = vec!["getent".to_string()];
     argv.extend(args.service.iter().flat_map(|s| ["-s".to_string(), s.clone()]));
@@ -48,8 +50,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.is_live() && matches!(output.code, 0 | 2) && !predict(args, host, &mut found)? {
         let unknown = || Value::unknown(name.as_str());
         // A lookup by name has a known key, even if its fields are unknown.
-        let facts =
-            args.key.as_deref().filter(|key| key.parse::<u32>().is_err()).map_or_else(unknown, |key| Value::map([(key, unknown())]));
+        let facts = args
+            .key
+            .as_deref()
+            .filter(|key| key.parse::<u32>().is_err())
+            .map_or_else(unknown, |key| Value::map([(key, unknown())]));
         return Ok(Outcome::new().with("ansible_facts", Value::map([(name.as_str(), facts)])));
     }
     let code = match output.code {
@@ -65,10 +70,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let facts = match code {
         0 => found,
         2 if !args.fail_key => Map::from_iter([(Value::str(key), Value::Null)]),
-        1 => return Err(Failure::new("Missing arguments, or database unknown.").hint(format!("see `getent {}`", args.database)).into()),
+        1 => {
+            return Err(Failure::new("Missing arguments, or database unknown.")
+                .hint(format!("see `getent {}`", args.database))
+                .into());
+        }
         2 => return Err(Failure::new(MISSING).into()),
         3 => return Err(Failure::new("Enumeration not supported on this database.").into()),
-        _ => return Err(output.require("getent failed").err().unwrap_or_else(|| ModuleError::failed("getent failed"))),
+        _ => {
+            return Err(output
+                .require("getent failed")
+                .err()
+                .unwrap_or_else(|| ModuleError::failed("getent failed")));
+        }
     };
     let outcome = Outcome::new().with("ansible_facts", Value::map([(name, Value::from(facts))]));
     Ok(if code == 2 { outcome.with("msg", MISSING) } else { outcome })
@@ -77,7 +91,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Applies a plan's changes to the host's current entries. Returns false if the entries are only
 /// known after apply.
 fn predict(args: &Args, host: &mut Host, found: &mut Map) -> Result<bool, ModuleError> {
-    let file = Path::new("/etc").join(if args.database.starts_with("ahosts") { "hosts" } else { &args.database });
+    let file = Path::new("/etc").join(if args.database.starts_with("ahosts") {
+        "hosts"
+    } else {
+        &args.database
+    });
     if host.overlay().changed_paths().any(|path| path == file) {
         return Ok(false);
     }
@@ -86,8 +104,14 @@ fn predict(args: &Args, host: &mut Host, found: &mut Map) -> Result<bool, Module
         "group" | "gshadow" => "group",
         _ => return Ok(true),
     };
-    let is_asked = |name: &str| args.key.as_deref().is_none_or(|key| key == name) || found.contains_key(name);
-    let planned: Vec<String> = host.foreseen(kind).into_iter().map(|(name, _)| name).filter(|name| is_asked(name)).collect();
+    let is_asked =
+        |name: &str| args.key.as_deref().is_none_or(|key| key == name) || found.contains_key(name);
+    let planned: Vec<String> = host
+        .foreseen(kind)
+        .into_iter()
+        .map(|(name, _)| name)
+        .filter(|name| is_asked(name))
+        .collect();
     for name in &planned {
         match planned_fields(&args.database, name, host)? {
             Some(fields) => found.insert(Value::str(name), fields),
@@ -99,7 +123,8 @@ fn predict(args: &Args, host: &mut Host, found: &mut Map) -> Result<bool, Module
     }
     Ok(match args.key.as_deref() {
         Some(key) if found.is_empty() && planned.is_empty() => {
-            let account = if kind == "user" { HostObject::User(key) } else { HostObject::Group(key) };
+            let account =
+                if kind == "user" { HostObject::User(key) } else { HostObject::Group(key) };
             let may_get_number = key.parse::<u32>().is_ok() && !host.foreseen(kind).is_empty();
             !may_get_number && host.may_still_come(account).is_none()
         }
@@ -108,18 +133,32 @@ fn predict(args: &Args, host: &mut Host, found: &mut Map) -> Result<bool, Module
     })
 }
 
-/// Returns the fields of an account that the plan creates or changes, or `None` if it removes the account.
-fn planned_fields(database: &str, name: &str, host: &mut Host) -> Result<Option<Value>, ModuleError> {
-    let number = |id: Option<u32>, what: &str| id.map_or_else(|| Value::unknown(format!("{what} of {name}")), |id| id.to_string().into());
+/// Returns the fields of an account that the plan creates or changes, or `None` if it removes the
+/// account.
+fn planned_fields(
+    database: &str,
+    name: &str,
+    host: &mut Host,
+) -> Result<Option<Value>, ModuleError> {
+    let number = |id: Option<u32>, what: &str| {
+        id.map_or_else(|| Value::unknown(format!("{what} of {name}")), |id| id.to_string().into())
+    };
     let unknown = Value::unknown(format!("the {database} entry of {name}"));
     Ok(match database {
         "passwd" => host.accounts().user(name)?.map(|user| {
-            let (uid, gid) = ((!user.planned).then_some(user.entry.uid), (!user.planned_group).then_some(user.entry.gid));
-            let (comment, home, shell) = (user.entry.comment.into(), user.entry.home.into(), user.entry.shell.into());
+            let (uid, gid) = (
+                (!user.planned).then_some(user.entry.uid),
+                (!user.planned_group).then_some(user.entry.gid),
+            );
+            let (comment, home, shell) =
+                (user.entry.comment.into(), user.entry.home.into(), user.entry.shell.into());
             Value::list(["x".into(), number(uid, "uid"), number(gid, "gid"), comment, home, shell])
         }),
         "shadow" => host.accounts().user(name)?.map(|_| unknown),
-        "group" => host.accounts().group(name)?.map(|group| Value::list(["x".into(), number(group.gid, "gid"), unknown])),
+        "group" => host
+            .accounts()
+            .group(name)?
+            .map(|group| Value::list(["x".into(), number(group.gid, "gid"), unknown])),
         _ => host.accounts().group(name)?.map(|_| unknown),
     })
 }
@@ -127,12 +166,15 @@ fn planned_fields(database: &str, name: &str, host: &mut Host) -> Result<Option<
 /// Returns the fields of a group with the last one, its members, unknown.
 fn with_unknown_members(fields: &Value) -> Value {
     match fields.as_list().and_then(<[Value]>::split_last) {
-        Some((_, others)) => Value::list(others.iter().cloned().chain([Value::unknown("the members of a group")])),
+        Some((_, others)) => {
+            Value::list(others.iter().cloned().chain([Value::unknown("the members of a group")]))
+        }
         None => fields.clone(),
     }
 }
 
-/// Parses the output of `getent` into a map from each line's first field to a list of its other fields.
+/// Parses the output of `getent` into a map from each line's first field to a list of its other
+/// fields.
 fn entries(text: &str, database: &str, split: Option<&str>) -> Map {
     let colons = ["passwd", "shadow", "group", "gshadow"].contains(&database);
     let mut found = Map::default();
@@ -157,7 +199,10 @@ mod tests {
     #[test]
     fn databases() {
         let found = Value::from(entries("root:x:0:0:root:/root:/bin/bash\n", "passwd", None));
-        assert_eq!(found.get("root").map(Value::to_string).as_deref(), Some("['x', '0', '0', 'root', '/root', '/bin/bash']"));
+        assert_eq!(
+            found.get("root").map(Value::to_string).as_deref(),
+            Some("['x', '0', '0', 'root', '/root', '/bin/bash']")
+        );
         let found = Value::from(entries("10.0.0.1        a b\n", "hosts", None));
         assert_eq!(found.to_string(), "{'10.0.0.1': ['a', 'b']}");
     }

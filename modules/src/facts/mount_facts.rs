@@ -70,9 +70,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let fits = |patterns: &Option<Vec<String>>, field: &str, found: &MountEntry| {
         let text = found.fields.get(field).and_then(Value::as_str).unwrap_or_default();
-        patterns.as_ref().is_none_or(|patterns| patterns.iter().any(|pattern| matches(pattern, text)))
+        patterns
+            .as_ref()
+            .is_none_or(|patterns| patterns.iter().any(|pattern| matches(pattern, text)))
     };
-    all.retain(|found| fits(&args.devices, "device", found) && fits(&args.fstypes, "fstype", found));
+    all.retain(|found| {
+        fits(&args.devices, "device", found) && fits(&args.fstypes, "fstype", found)
+    });
     let uuids = uuids();
     let (mut points, mut aggregate, mut repeated) = (Map::default(), Vec::new(), Vec::new());
     for found in all {
@@ -91,8 +95,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.include_aggregate_mounts != Some(true) {
         aggregate.clear();
     }
-    let outcome =
-        Outcome::new().with("ansible_facts", Value::map([("mount_points", points.into()), ("aggregate_mounts", Value::from(aggregate))]));
+    let outcome = Outcome::new().with(
+        "ansible_facts",
+        Value::map([("mount_points", points.into()), ("aggregate_mounts", Value::from(aggregate))]),
+    );
     if repeated.is_empty() || args.include_aggregate_mounts.is_some() {
         return Ok(outcome);
     }
@@ -103,7 +109,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     )))
 }
 
-/// Returns the files and programs to read mounts from, in order, with `static`, `dynamic` and `all` expanded.
+/// Returns the files and programs to read mounts from, in order, with `static`, `dynamic` and `all`
+/// expanded.
 fn sources(args: &Args) -> Result<Vec<String>, ModuleError> {
     let usual = ["all".to_string()];
     let mut out = Vec::new();
@@ -124,41 +131,64 @@ fn program<'a>(args: &'a Args, source: &str) -> Option<&'a str> {
     args.mount_binary.as_deref().filter(|program| source == "mount" || source == *program)
 }
 
-/// Returns the mounts that one source, a file or the mount program, lists. A missing file lists none.
+/// Returns the mounts that one source, a file or the mount program, lists. A missing file lists
+/// none.
 fn read_mounts(args: &Args, host: &mut Host, source: &str) -> Result<Vec<MountEntry>, ModuleError> {
     let Some(program) = program(args, source) else {
         let Some(bytes) = host.files().read(&PathBuf::from(source))? else { return Ok(Vec::new()) };
-        return Ok(String::from_utf8_lossy(&bytes).lines().filter_map(|line| parse_fstab_line(line, source)).collect());
+        return Ok(String::from_utf8_lossy(&bytes)
+            .lines()
+            .filter_map(|line| parse_fstab_line(line, source))
+            .collect());
     };
-    let there = if program.contains('/') { host.files().stat_followed(Path::new(program))?.is_some() } else { host.has_program(program) };
+    let there = if program.contains('/') {
+        host.files().stat_followed(Path::new(program))?.is_some()
+    } else {
+        host.has_program(program)
+    };
     if !there {
         return Err(host.missing_program(program, "`mount_binary` names the program"));
     }
-    let output = host.query(&Command { timeout: args.timeout.map(Duration::from_secs_f64), ..Command::new([program]) })?;
-    Ok(output.require("cannot list the mounts")?.text().lines().filter_map(|line| parse_mount_line(line, source)).collect())
+    let output = host.query(&Command {
+        timeout: args.timeout.map(Duration::from_secs_f64),
+        ..Command::new([program])
+    })?;
+    Ok(output
+        .require("cannot list the mounts")?
+        .text()
+        .lines()
+        .filter_map(|line| parse_mount_line(line, source))
+        .collect())
 }
 
-/// Builds a mount's record from device, mount point, type and options, with its source line as `ansible_context`.
+/// Builds a mount's record from device, mount point, type and options, with its source line as
+/// `ansible_context`.
 fn found(line: &str, source: &str, fields: [(&str, String); 4]) -> MountEntry {
     let place = fields[1].1.clone();
-    let mut fields: Map = fields.into_iter().map(|(name, text)| (Value::str(name), Value::from(text))).collect();
+    let mut fields: Map =
+        fields.into_iter().map(|(name, text)| (Value::str(name), Value::from(text))).collect();
     let context = Value::map([("source", Value::str(source)), ("source_data", Value::str(line))]);
     fields.insert(Value::str("ansible_context"), context);
     MountEntry { fields, place, source: source.to_string() }
 }
 
-/// Parses `DEVICE PLACE TYPE OPTIONS [DUMP [PASSNO]]`, as in fstab; `None` for comments and incomplete lines.
+/// Parses `DEVICE PLACE TYPE OPTIONS [DUMP [PASSNO]]`, as in fstab; `None` for comments and
+/// incomplete lines.
 fn parse_fstab_line(line: &str, source: &str) -> Option<MountEntry> {
     let line = line.trim();
     if line.starts_with('#') {
         return None;
     }
-    let words: Vec<String> = line.split_whitespace().take_while(|word| !word.starts_with('#')).map(unescape).collect();
+    let words: Vec<String> =
+        line.split_whitespace().take_while(|word| !word.starts_with('#')).map(unescape).collect();
     let [device, place, fstype, options, numbers @ ..] = words.as_slice() else { return None };
     let texts = [("device", device), ("mount", place), ("fstype", fstype), ("options", options)];
     let mut found = found(line, source, texts.map(|(name, text)| (name, text.clone())));
     for (name, number) in ["dump", "passno"].into_iter().zip(numbers) {
-        found.fields.insert(Value::str(name), number.parse::<i64>().map_or_else(|_| Value::str(number), Value::Int));
+        found.fields.insert(
+            Value::str(name),
+            number.parse::<i64>().map_or_else(|_| Value::str(number), Value::Int),
+        );
     }
     Some(found)
 }
@@ -173,19 +203,32 @@ fn parse_mount_line(line: &str, source: &str) -> Option<MountEntry> {
     Some(found(line, source, texts.map(|(name, text)| (name, text.to_string()))))
 }
 
-/// Returns a mount's facts with its UUID and sizes added. If reading the sizes times out, `on_timeout` decides what happens.
-fn describe(args: &Args, host: &mut Host, found: MountEntry, uuids: &HashMap<String, String>) -> Result<Map, ModuleError> {
+/// Returns a mount's facts with its UUID and sizes added. If reading the sizes times out,
+/// `on_timeout` decides what happens.
+fn describe(
+    args: &Args,
+    host: &mut Host,
+    found: MountEntry,
+    uuids: &HashMap<String, String>,
+) -> Result<Map, ModuleError> {
     let MountEntry { mut fields, place, source } = found;
     let device = fields.get("device").map(ToString::to_string).unwrap_or_default();
-    let uuid = device.strip_prefix("UUID=").or_else(|| uuids.get(&device).map(String::as_str)).map(Value::str);
+    let uuid = device
+        .strip_prefix("UUID=")
+        .or_else(|| uuids.get(&device).map(String::as_str))
+        .map(Value::str);
     fields.insert(Value::str("uuid"), uuid.unwrap_or(Value::Null));
     match (sizes_within(&place, args.timeout.map(Duration::from_secs_f64)), args.on_timeout) {
         (Some(sizes), _) => fields.extend(sizes),
         (None, Late::Ignore) => {}
-        (None, Late::Warn) => host.warn(format!("the mount {place} of {source} did not answer in time")),
+        (None, Late::Warn) => {
+            host.warn(format!("the mount {place} of {source} did not answer in time"))
+        }
         (None, Late::Error) => {
-            let failure =
-                Failure::new(format!("the mount {place} of {source} did not answer within {} s", args.timeout.unwrap_or_default()));
+            let failure = Failure::new(format!(
+                "the mount {place} of {source} did not answer within {} s",
+                args.timeout.unwrap_or_default()
+            ));
             return Err(failure.hint("`on_timeout: warn` leaves out its sizes").into());
         }
     }
@@ -198,8 +241,7 @@ mod tests {
     use crate::tests::bench::Bench;
     use serde_json::json;
 
-    const TABLE: &str =
-        "# comment\nUUID=ab-12 / ext4 errors=remount-ro 0 1 # root\n/dev/x /mnt/a\\040b ext4 defaults\nhost:/srv / nfs ro 0 0\n";
+    const TABLE: &str = "# comment\nUUID=ab-12 / ext4 errors=remount-ro 0 1 # root\n/dev/x /mnt/a\\040b ext4 defaults\nhost:/srv / nfs ro 0 0\n";
 
     fn facts(bench: &mut Bench, args: serde_json::Value) -> (Value, Vec<String>) {
         let (outcome, changes) = bench.apply(&MODULE, args);
@@ -211,27 +253,46 @@ mod tests {
     fn the_first_mount_at_a_place_counts() {
         let mut bench = Bench::new();
         bench.write("fstab", TABLE);
-        let (all, warnings) = facts(&mut bench, json!({"sources": ["/scratch/fstab", "/scratch/none", "/scratch/fstab"]}));
+        let (all, warnings) = facts(
+            &mut bench,
+            json!({"sources": ["/scratch/fstab", "/scratch/none", "/scratch/fstab"]}),
+        );
         let points = all.get("mount_points").and_then(Value::as_map).expect("a map");
         assert_eq!(points.keys().map(ToString::to_string).collect::<Vec<_>>(), ["/", "/mnt/a b"]);
         let root = &points["/"];
         let field = |name: &str| root.get(name).map(ToString::to_string).unwrap_or_default();
-        assert_eq!((field("uuid"), field("passno"), field("fstype")), ("ab-12".into(), "1".into(), "ext4".into()));
+        assert_eq!(
+            (field("uuid"), field("passno"), field("fstype")),
+            ("ab-12".into(), "1".into(), "ext4".into())
+        );
         assert!(root.get("size_total").is_some() && points["/mnt/a b"].get("size_total").is_none());
-        assert_eq!((warnings.len(), all.get("aggregate_mounts").map(ToString::to_string)), (1, Some("[]".into())));
-        let (all, warnings) = facts(&mut bench, json!({"sources": "/scratch/fstab", "include_aggregate_mounts": true, "devices": "[!/]*"}));
-        assert_eq!((warnings.len(), all.get("aggregate_mounts").and_then(Value::as_list).map(<[_]>::len)), (0, Some(2)));
+        assert_eq!(
+            (warnings.len(), all.get("aggregate_mounts").map(ToString::to_string)),
+            (1, Some("[]".into()))
+        );
+        let (all, warnings) = facts(
+            &mut bench,
+            json!({"sources": "/scratch/fstab", "include_aggregate_mounts": true, "devices": "[!/]*"}),
+        );
+        assert_eq!(
+            (warnings.len(), all.get("aggregate_mounts").and_then(Value::as_list).map(<[_]>::len)),
+            (0, Some(2))
+        );
     }
 
     #[test]
     fn reads_what_mount_prints() {
-        let found = parse_mount_line("tmpfs on /run type tmpfs (rw,nosuid)", "mount").expect("a mount");
+        let found =
+            parse_mount_line("tmpfs on /run type tmpfs (rw,nosuid)", "mount").expect("a mount");
         assert_eq!(found.place, "/run");
         assert_eq!(found.fields.get("options").map(ToString::to_string), Some("rw,nosuid".into()));
     }
 
     #[test]
     fn an_empty_source_is_refused() {
-        assert_eq!(Bench::new().failure(&MODULE, json!({"sources": [""]})), "sources contains an empty string");
+        assert_eq!(
+            Bench::new().failure(&MODULE, json!({"sources": [""]})),
+            "sources contains an empty string"
+        );
     }
 }

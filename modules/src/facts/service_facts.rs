@@ -31,21 +31,43 @@ module! {
 
 fn converge(_: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.is_live() && host.overlay().installs_packages() {
-        return Ok(Outcome::new().with("ansible_facts", Value::map([("services", Value::unknown("the services of new packages"))])));
+        return Ok(Outcome::new().with(
+            "ansible_facts",
+            Value::map([("services", Value::unknown("the services of new packages"))]),
+        ));
     }
     let mut services = Map::default();
     if host.has_program("service") && !host.has_program("rc-status") {
-        let listed = host.query_once(&Command::new(["service", "--status-all"])).map(|o| o.text()).unwrap_or_default();
+        let listed = host
+            .query_once(&Command::new(["service", "--status-all"]))
+            .map(|o| o.text())
+            .unwrap_or_default();
         services.extend(parse_sysv(&listed));
     }
     if host.has_program("rc-status") {
-        let listed = host.query_once(&Command::new(["rc-status", "-a", "-s"])).map(|o| o.text()).unwrap_or_default();
+        let listed = host
+            .query_once(&Command::new(["rc-status", "-a", "-s"]))
+            .map(|o| o.text())
+            .unwrap_or_default();
         services.extend(parse_openrc(&listed));
     }
     if host.runs_systemd() {
         let list = |host: &mut Host, what: &str| {
-            let argv = ["systemctl", what, "--no-pager", "--no-legend", "--plain", "--type", "service", "--all"];
-            host.query_once(&Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(argv) }).map(|o| o.text())
+            let argv = [
+                "systemctl",
+                what,
+                "--no-pager",
+                "--no-legend",
+                "--plain",
+                "--type",
+                "service",
+                "--all",
+            ];
+            host.query_once(&Command {
+                environment: vec![("LC_ALL".into(), "C".into())],
+                ..Command::new(argv)
+            })
+            .map(|o| o.text())
         };
         let units = list(host, "list-units")?;
         let files = list(host, "list-unit-files")?;
@@ -59,12 +81,21 @@ fn converge(_: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("ansible_facts", Value::map([("services", Value::from(services))])))
 }
 
-/// Adds and removes the services whose unit files the plan writes or removes, and makes the state of those that it changes unknown.
+/// Adds and removes the services whose unit files the plan writes or removes, and makes the state
+/// of those that it changes unknown.
 fn predict(host: &mut Host, services: &mut Map) -> Result<(), ModuleError> {
-    let is_unit_file =
-        |path: &&Path| path.extension().is_some_and(|e| e == "service") && path.parent().is_some_and(|d| d.ends_with("systemd/system"));
-    let files: Vec<PathBuf> = host.overlay().changed_paths().filter(is_unit_file).map(Path::to_path_buf).collect();
-    let mut changed: Vec<String> = host.foreseen("unit").into_iter().map(|(name, _)| name).filter(|name| !name.contains(' ')).collect();
+    let is_unit_file = |path: &&Path| {
+        path.extension().is_some_and(|e| e == "service")
+            && path.parent().is_some_and(|d| d.ends_with("systemd/system"))
+    };
+    let files: Vec<PathBuf> =
+        host.overlay().changed_paths().filter(is_unit_file).map(Path::to_path_buf).collect();
+    let mut changed: Vec<String> = host
+        .foreseen("unit")
+        .into_iter()
+        .map(|(name, _)| name)
+        .filter(|name| !name.contains(' '))
+        .collect();
     for file in files {
         let name = file.file_name().unwrap_or_default().to_string_lossy().into_owned();
         if host.files().stays_missing(&file)? {
@@ -74,33 +105,59 @@ fn predict(host: &mut Host, services: &mut Map) -> Result<(), ModuleError> {
         }
     }
     for name in changed {
-        let (state, status) = (Value::unknown(format!("the state of {name}")), Value::unknown(format!("the status of {name}")));
+        let (state, status) = (
+            Value::unknown(format!("the state of {name}")),
+            Value::unknown(format!("the status of {name}")),
+        );
         let unit = if name.contains('.') { name.clone() } else { format!("{name}.service") };
         let short = unit.trim_end_matches(".service");
         if services.contains_key(short) {
-            services.insert(short.into(), Value::map([("name", short.into()), ("state", state.clone()), ("source", "sysv".into())]));
+            services.insert(
+                short.into(),
+                Value::map([
+                    ("name", short.into()),
+                    ("state", state.clone()),
+                    ("source", "sysv".into()),
+                ]),
+            );
         }
         if unit.ends_with(".service") && host.runs_systemd() {
-            let fields = [("name", unit.as_str().into()), ("state", state), ("status", status), ("source", "systemd".into())];
+            let fields = [
+                ("name", unit.as_str().into()),
+                ("state", state),
+                ("status", status),
+                ("source", "systemd".into()),
+            ];
             services.insert(unit.as_str().into(), Value::map(fields));
         }
     }
     Ok(())
 }
 
-/// Fills in systemd's `ActiveState` for services known only by their unit file: some are aliases of running services.
+/// Fills in systemd's `ActiveState` for services known only by their unit file: some are aliases of
+/// running services.
 fn active(host: &mut Host, services: &mut Map) -> Result<(), ModuleError> {
-    let is_open = |service: &Value| service.get("state").is_some_and(|state| state.as_str() == Some(""));
-    let names: Vec<String> = services.iter().filter(|(_, service)| is_open(service)).map(|(name, _)| name.to_string()).collect();
+    let is_open =
+        |service: &Value| service.get("state").is_some_and(|state| state.as_str() == Some(""));
+    let names: Vec<String> = services
+        .iter()
+        .filter(|(_, service)| is_open(service))
+        .map(|(name, _)| name.to_string())
+        .collect();
     if names.is_empty() {
         return Ok(());
     }
     let argv = ["systemctl", "show", "--property=ActiveState", "--"].map(str::to_owned);
-    let said = host.query_once(&Command::new(argv.into_iter().chain(names.iter().cloned())))?.text();
+    let said =
+        host.query_once(&Command::new(argv.into_iter().chain(names.iter().cloned())))?.text();
     // The output has one block per name, in the same order.
     for (name, block) in names.iter().zip(said.split("\n\n").chain(std::iter::repeat(""))) {
         let state = block.trim().strip_prefix("ActiveState=").unwrap_or("unknown");
-        let status = services.get(name.as_str()).and_then(|service| service.get("status")).map(ToString::to_string).unwrap_or_default();
+        let status = services
+            .get(name.as_str())
+            .and_then(|service| service.get("status"))
+            .map(ToString::to_string)
+            .unwrap_or_default();
         services.extend([service(name, state, &status, "systemd")]);
     }
     Ok(())
@@ -127,7 +184,11 @@ fn parse_sysv(text: &str) -> Map {
 fn parse_openrc(text: &str) -> Map {
     let line = |line: &str| {
         let (name, state) = line.trim().split_once('[')?;
-        let state = if state.trim_matches([' ', ']']).starts_with("started") { "running" } else { "stopped" };
+        let state = if state.trim_matches([' ', ']']).starts_with("started") {
+            "running"
+        } else {
+            "stopped"
+        };
         Some(service(name.trim(), state, "", "openrc"))
     };
     text.lines().filter_map(line).collect()
@@ -141,7 +202,8 @@ fn parse_systemd(units: &str, files: &str) -> Map {
         line.and_then(|l| l.split_whitespace().nth(1))
     };
     for line in units.lines() {
-        let words: Vec<&str> = line.trim_start_matches(['●', '*', ' ']).split_whitespace().collect();
+        let words: Vec<&str> =
+            line.trim_start_matches(['●', '*', ' ']).split_whitespace().collect();
         let [name, load, active, sub, ..] = words.as_slice() else { continue };
         if !name.contains('.') {
             continue;
@@ -190,7 +252,10 @@ mod tests {
         assert_eq!(of("later.service"), " static");
         assert_eq!(of("getty@.service"), "unknown enabled");
         let sysv = Value::from(parse_sysv(" [ + ]  ssh\n [ - ]  x11\n"));
-        assert_eq!(sysv.get("ssh").unwrap().to_string(), "{'name': 'ssh', 'state': 'running', 'source': 'sysv'}");
+        assert_eq!(
+            sysv.get("ssh").unwrap().to_string(),
+            "{'name': 'ssh', 'state': 'running', 'source': 'sysv'}"
+        );
         assert_eq!(sysv.get("x11").unwrap().get("state").unwrap().to_string(), "stopped");
         let openrc = Value::from(parse_openrc("Runlevel: default\n sshd      [  started  ]\n"));
         assert_eq!(openrc.get("sshd").unwrap().get("state").unwrap().to_string(), "running");

@@ -32,12 +32,23 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let choice = Choice::of(&args.gather_subset).map_err(|why| {
-        Failure::new(format!("argument `gather_subset` of `setup`: {why}")).hint("groups are all, min, hardware, network, virtual")
+        Failure::new(format!("argument `gather_subset` of `setup`: {why}"))
+            .hint("groups are all, min, hardware, network, virtual")
     })?;
     let fact_path = host.expand_home(&args.fact_path);
-    let filter: Vec<&str> = args.filter.iter().flatten().map(String::as_str).filter(|f| !matches!(*f, "" | "*")).collect();
+    let filter: Vec<&str> = args
+        .filter
+        .iter()
+        .flatten()
+        .map(String::as_str)
+        .filter(|f| !matches!(*f, "" | "*"))
+        .collect();
     let wanted = |name: &str| {
-        filter.is_empty() || filter.iter().any(|f| wildcard::matches(f, name) || wildcard::matches(f, name.trim_start_matches("ansible_")))
+        filter.is_empty()
+            || filter.iter().any(|f| {
+                wildcard::matches(f, name)
+                    || wildcard::matches(f, name.trim_start_matches("ansible_"))
+            })
     };
     let mut all = Map::default();
     for group in choice.groups() {
@@ -46,7 +57,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let mut facts = Map::default();
     for (name, value) in all {
-        let name = if name.as_str() == Some(DISCOVERED) { name.to_string() } else { format!("ansible_{name}") };
+        let name = if name.as_str() == Some(DISCOVERED) {
+            name.to_string()
+        } else {
+            format!("ansible_{name}")
+        };
         if wanted(&name) {
             facts.insert(Value::str(name), value);
         }

@@ -69,8 +69,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let tested = tested.require("`setfacl` refuses the entry")?;
         // `setfacl --test` prints `*` for an unchanged list.
         if tested.text().lines().any(|line| !line.trim_end().ends_with("*,*")) {
-            let (before, after) = if args.state == State::Present { (None, Some(entry.clone())) } else { (Some(entry.clone()), None) };
-            let change = Change::new(Action::Update, "acl", args.path.display().to_string()).field("entry", before, after);
+            let (before, after) = if args.state == State::Present {
+                (None, Some(entry.clone()))
+            } else {
+                (Some(entry.clone()), None)
+            };
+            let change = Change::new(Action::Update, "acl", args.path.display().to_string())
+                .field("entry", before, after);
             host.carry_out(change, &[Command::new(words(args, &[option, &entry]))])?;
         }
     }
@@ -82,10 +87,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Returns the `getfacl` command line that prints the ACLs that the task is about.
 fn list(args: &Args) -> Vec<String> {
-    let default = args.default || args.entry.as_ref().is_some_and(|entry| entry.starts_with("default:") || entry.starts_with("d:"));
-    let flags = [(default, "--default"), (args.recursive, "--recursive"), (!args.follow, "--physical")];
+    let default = args.default
+        || args
+            .entry
+            .as_ref()
+            .is_some_and(|entry| entry.starts_with("default:") || entry.starts_with("d:"));
+    let flags =
+        [(default, "--default"), (args.recursive, "--recursive"), (!args.follow, "--physical")];
     let own = ["getfacl", "--omit-header", "--absolute-names"];
-    let words = own.into_iter().chain(flags.into_iter().filter_map(|(given, flag)| given.then_some(flag))).map(str::to_string);
+    let words = own
+        .into_iter()
+        .chain(flags.into_iter().filter_map(|(given, flag)| given.then_some(flag)))
+        .map(str::to_string);
     words.chain([args.path.display().to_string()]).collect()
 }
 
@@ -104,22 +117,35 @@ fn words(args: &Args, own: &[&str]) -> Vec<String> {
     words
 }
 
-/// Builds the ACL entry for `setfacl` from `entry`, or from `etype`, `entity` and `permissions`. Fails if those options conflict.
+/// Builds the ACL entry for `setfacl` from `entry`, or from `etype`, `entity` and `permissions`.
+/// Fails if those options conflict.
 fn entry(args: &Args) -> Result<String, ModuleError> {
     let wrong = |message: &str| Err(Failure::new(message).into());
     let removes = args.state == State::Absent;
     if let Some(entry) = &args.entry {
         if args.etype.is_some() || args.permissions.is_some() || !args.entity.is_empty() {
-            return wrong("'entry' MUST NOT be set when 'entity', 'etype' or 'permissions' are set.");
+            return wrong(
+                "'entry' MUST NOT be set when 'entity', 'etype' or 'permissions' are set.",
+            );
         }
-        let prefix = if args.default && !entry.starts_with("default:") && !entry.starts_with("d:") { "default:" } else { "" };
+        let prefix = if args.default && !entry.starts_with("default:") && !entry.starts_with("d:") {
+            "default:"
+        } else {
+            ""
+        };
         // An entry to remove has no permissions: `[default:]user:name`.
         let parts = if entry.starts_with("default:") || entry.starts_with("d:") { 3 } else { 2 };
-        let entry = if removes { entry.splitn(parts + 1, ':').take(parts).collect::<Vec<_>>().join(":") } else { entry.clone() };
+        let entry = if removes {
+            entry.splitn(parts + 1, ':').take(parts).collect::<Vec<_>>().join(":")
+        } else {
+            entry.clone()
+        };
         return Ok(format!("{prefix}{entry}"));
     }
     let Some(etype) = args.etype else {
-        return wrong("'etype' MUST be set to 'user', 'group', 'mask' or 'other', or 'entry' be given.");
+        return wrong(
+            "'etype' MUST be set to 'user', 'group', 'mask' or 'other', or 'entry' be given.",
+        );
     };
     let default = if args.default { "default:" } else { "" };
     let named = format!("{default}{}:{}", etype.word(), args.entity);
@@ -140,14 +166,29 @@ mod tests {
     #[test]
     fn writes_entries() {
         for (given, expected) in [
-            (json!({"etype": "user", "entity": "joe", "permissions": "rx", "state": "present"}), Ok("user:joe:rx")),
-            (json!({"etype": "group", "entity": "a", "permissions": "r", "state": "present", "default": true}), Ok("default:group:a:r")),
+            (
+                json!({"etype": "user", "entity": "joe", "permissions": "rx", "state": "present"}),
+                Ok("user:joe:rx"),
+            ),
+            (
+                json!({"etype": "group", "entity": "a", "permissions": "r", "state": "present", "default": true}),
+                Ok("default:group:a:r"),
+            ),
             (json!({"etype": "user", "entity": "joe", "state": "absent"}), Ok("user:joe")),
-            (json!({"entry": "user:joe:rw-", "state": "present", "default": true}), Ok("default:user:joe:rw-")),
-            (json!({"entry": "group:a b:rw-", "state": "absent", "default": true}), Ok("default:group:a b")),
+            (
+                json!({"entry": "user:joe:rw-", "state": "present", "default": true}),
+                Ok("default:user:joe:rw-"),
+            ),
+            (
+                json!({"entry": "group:a b:rw-", "state": "absent", "default": true}),
+                Ok("default:group:a b"),
+            ),
             (json!({"entry": "d:user:joe:r", "state": "absent"}), Ok("d:user:joe")),
             (json!({"entry": "user:joe", "state": "absent"}), Ok("user:joe")),
-            (json!({"etype": "user", "state": "present"}), Err("'permissions' MUST be set when 'state=present'.")),
+            (
+                json!({"etype": "user", "state": "present"}),
+                Err("'permissions' MUST be set when 'state=present'."),
+            ),
         ] {
             let mut given = given;
             given["path"] = "/x".into();
@@ -163,8 +204,13 @@ mod tests {
 
     #[test]
     fn lists_what_the_task_is_about() {
-        let given = Value::from_json(&json!({"path": "/x", "default": true, "recursive": true, "follow": false}));
+        let given = Value::from_json(
+            &json!({"path": "/x", "default": true, "recursive": true, "follow": false}),
+        );
         let args = Args::parse("acl", given.as_map().expect("an object")).expect("valid");
-        assert_eq!(list(&args).join(" "), "getfacl --omit-header --absolute-names --default --recursive --physical /x");
+        assert_eq!(
+            list(&args).join(" "),
+            "getfacl --omit-header --absolute-names --default --recursive --physical /x"
+        );
     }
 }

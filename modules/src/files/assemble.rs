@@ -45,7 +45,8 @@ crate::module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let shown = args.src.display().to_string();
     let pattern = args.regexp.as_deref().map(|source| Pattern::new(source, Flags::default()));
-    let pattern = pattern.transpose().map_err(|why| Failure::new(format!("Invalid Regexp ({why})")))?;
+    let pattern =
+        pattern.transpose().map_err(|why| Failure::new(format!("Invalid Regexp ({why})")))?;
     let mut out: Vec<u8> = Vec::new();
     for (name, content) in fragments(args, host)? {
         let hidden = args.ignore_hidden && name.starts_with('.');
@@ -60,13 +61,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let mut desired = Desired { follow: false, ..args.desired() };
     // A file that replaces a symlink inherits the owner, group and mode of the link's target.
-    if let Some(old) = host.files().stat_followed(&args.dest)?.filter(|_| rustix::process::geteuid().is_root()) {
+    if let Some(old) =
+        host.files().stat_followed(&args.dest)?.filter(|_| rustix::process::geteuid().is_root())
+    {
         desired.owner.get_or_insert(old.uid.to_string());
         desired.group.get_or_insert(old.gid.to_string());
         desired.mode.get_or_insert(Mode::Bits(old.mode));
     }
-    let kept = host.edit(&args.dest, Content::of(out), desired, args.backup, args.validate.as_deref())?;
-    let outcome = Outcome::new().with("src", shown).with("dest", args.dest.display().to_string()).with("msg", "OK");
+    let kept =
+        host.edit(&args.dest, Content::of(out), desired, args.backup, args.validate.as_deref())?;
+    let outcome = Outcome::new()
+        .with("src", shown)
+        .with("dest", args.dest.display().to_string())
+        .with("msg", "OK");
     let mut outcome = host.with_copy(outcome, kept);
     for (field, algorithm) in [("checksum", "sha1"), ("md5sum", "md5")] {
         if let Some(digest) = host.files().digest(&args.dest, algorithm)? {
@@ -79,14 +86,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Returns the fragments with their names, sorted by name.
 fn fragments(args: &Args, host: &mut Host) -> Result<Vec<(String, Content)>, ModuleError> {
     if let Some(tree) = &args._tree {
-        let text = |item: &Map, key: &str| item.get(key).and_then(Value::as_str).map(str::to_string);
+        let text =
+            |item: &Map, key: &str| item.get(key).and_then(Value::as_str).map(str::to_string);
         let file = |item: &Map| Some((text(item, "path")?, Content::Blob(text(item, "blob")?)));
         return Ok(tree.iter().filter_map(file).filter(|(name, _)| !name.contains('/')).collect());
     }
     let shown = args.src.display().to_string();
     match host.files().stat_followed(&args.src)? {
         None => return Err(ModuleError::failed(format!("Source ({shown}) does not exist"))),
-        Some(stat) if stat.kind != FileKind::Directory => return Err(ModuleError::failed(format!("Source ({shown}) is not a directory"))),
+        Some(stat) if stat.kind != FileKind::Directory => {
+            return Err(ModuleError::failed(format!("Source ({shown}) is not a directory")));
+        }
         Some(_) => {}
     }
     let mut found = Vec::new();
@@ -135,15 +145,29 @@ mod tests {
         bench.write("parts/b", "2\n");
         bench.write("parts/a", "1");
         bench.write("parts/.c", "3\n");
-        let (outcome, _) = bench.law(&MODULE, json!({"src": "/scratch/parts", "dest": "/scratch/out", "mode": "0600"}));
-        assert_eq!((bench.read("out").as_deref(), returned(&outcome, "mode")), (Some("3\n1\n2\n"), "0600".into()));
+        let (outcome, _) = bench
+            .law(&MODULE, json!({"src": "/scratch/parts", "dest": "/scratch/out", "mode": "0600"}));
+        assert_eq!(
+            (bench.read("out").as_deref(), returned(&outcome, "mode")),
+            (Some("3\n1\n2\n"), "0600".into())
+        );
         bench.law(&MODULE, json!({"src": "/scratch/parts", "dest": "/scratch/out", "ignore_hidden": true, "delimiter": "# --"}));
         assert_eq!(bench.read("out").as_deref(), Some("1\n# --\n2\n"));
-        bench.law(&MODULE, json!({"src": "/scratch/parts", "dest": "/scratch/out", "regexp": "^a$"}));
+        bench.law(
+            &MODULE,
+            json!({"src": "/scratch/parts", "dest": "/scratch/out", "regexp": "^a$"}),
+        );
         assert_eq!(bench.read("out").as_deref(), Some("1"));
         let tree = json!([{"path": "a", "blob": bench.blob(b"x")}, {"path": "b", "blob": bench.blob(b"y")}]);
-        bench.law(&MODULE, json!({"src": "parts", "dest": "/scratch/out", "remote_src": false, "_tree": tree}));
+        bench.law(
+            &MODULE,
+            json!({"src": "parts", "dest": "/scratch/out", "remote_src": false, "_tree": tree}),
+        );
         assert_eq!(bench.read("out").as_deref(), Some("x\ny"));
-        assert!(bench.failure(&MODULE, json!({"src": "/scratch/no", "dest": "/scratch/out"})).ends_with("does not exist"));
+        assert!(
+            bench
+                .failure(&MODULE, json!({"src": "/scratch/no", "dest": "/scratch/out"}))
+                .ends_with("does not exist")
+        );
     }
 }

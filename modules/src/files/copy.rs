@@ -124,7 +124,9 @@ crate::module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.src.is_some() && args.content.is_some() {
-        return Err(ModuleError::failed("`src` and `content` exclude each other: give one of them"));
+        return Err(ModuleError::failed(
+            "`src` and `content` exclude each other: give one of them",
+        ));
     }
     if let Some(listing) = &args.listing {
         return tree::put_listed(args, host, listing);
@@ -134,10 +136,22 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return tree::put_all(args, host, &args.dest, items);
     }
     if let Some(content) = &args.content {
-        return copy_one_file(args, host, Content::of(content_bytes(content)?), args.source_name.as_deref(), None);
+        return copy_one_file(
+            args,
+            host,
+            Content::of(content_bytes(content)?),
+            args.source_name.as_deref(),
+            None,
+        );
     }
     if let Some(blob) = &args.blob {
-        return copy_one_file(args, host, Content::Blob(blob.clone()), args.source_name.as_deref(), args.source_mode.clone());
+        return copy_one_file(
+            args,
+            host,
+            Content::Blob(blob.clone()),
+            args.source_name.as_deref(),
+            args.source_mode.clone(),
+        );
     }
     match &args.src {
         Some(src) if args.remote_src => copy_remote_src(args, host, src),
@@ -152,10 +166,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 struct Spaced;
 
 impl Formatter for Spaced {
-    fn begin_array_value<W: ?Sized + Write>(&mut self, out: &mut W, first: bool) -> std::io::Result<()> {
+    fn begin_array_value<W: ?Sized + Write>(
+        &mut self,
+        out: &mut W,
+        first: bool,
+    ) -> std::io::Result<()> {
         if first { Ok(()) } else { out.write_all(b", ") }
     }
-    fn begin_object_key<W: ?Sized + Write>(&mut self, out: &mut W, first: bool) -> std::io::Result<()> {
+    fn begin_object_key<W: ?Sized + Write>(
+        &mut self,
+        out: &mut W,
+        first: bool,
+    ) -> std::io::Result<()> {
         if first { Ok(()) } else { out.write_all(b", ") }
     }
     fn begin_object_value<W: ?Sized + Write>(&mut self, out: &mut W) -> std::io::Result<()> {
@@ -163,14 +185,17 @@ impl Formatter for Spaced {
     }
 }
 
-/// Returns the bytes to write for `content`: JSON for a dictionary or list, else its text. Secrets are revealed.
+/// Returns the bytes to write for `content`: JSON for a dictionary or list, else its text. Secrets
+/// are revealed.
 fn content_bytes(content: &Value) -> Result<Vec<u8>, ModuleError> {
     match content.reveal() {
         v @ (Value::Map(_) | Value::List(_)) => {
             let mut text = Vec::new();
             let mut writer = serde_json::Serializer::with_formatter(&mut text, Spaced);
             let written = v.revealed().to_json().serialize(&mut writer);
-            written.map_err(|e| ModuleError::failed(format!("`content` cannot be written as JSON: {e}")))?;
+            written.map_err(|e| {
+                ModuleError::failed(format!("`content` cannot be written as JSON: {e}"))
+            })?;
             Ok(text)
         }
         v => Ok(byte_text::restored(&v.to_string())),
@@ -184,13 +209,19 @@ fn ends_with_slash(path: &Path) -> bool {
 /// Returns the path that a single file is written to: `dest`, or `name` beneath it if it is a
 /// directory. Creates missing directories if `dest` has a trailing slash.
 fn resolve_dest(args: &Args, host: &mut Host, name: Option<&str>) -> Result<PathBuf, ModuleError> {
-    let is_directory = host.files().stat_followed(&args.dest)?.is_some_and(|stat| stat.kind == FileKind::Directory);
+    let is_directory = host
+        .files()
+        .stat_followed(&args.dest)?
+        .is_some_and(|stat| stat.kind == FileKind::Directory);
     if !is_directory && !ends_with_slash(&args.dest) {
         let parent = args.dest.parent().unwrap_or(Path::new("/"));
         if host.files().stat_followed(parent)?.is_none() {
-            return Err(Failure::new(format!("Destination directory {} does not exist", parent.display()))
-                .hint("make it with `file: state=directory`, or end `dest` with `/`")
-                .into());
+            return Err(Failure::new(format!(
+                "Destination directory {} does not exist",
+                parent.display()
+            ))
+            .hint("make it with `file: state=directory`, or end `dest` with `/`")
+            .into());
         }
         return followed(args, host, args.dest.clone());
     }
@@ -212,7 +243,8 @@ fn resolve_dest(args: &Args, host: &mut Host, name: Option<&str>) -> Result<Path
     followed(args, host, args.dest.join(name))
 }
 
-/// Resolves symlinks in `path` if `follow` is set. A dangling link is returned as it is, so that it gets replaced.
+/// Resolves symlinks in `path` if `follow` is set. A dangling link is returned as it is, so that it
+/// gets replaced.
 fn followed(args: &Args, host: &mut Host, path: PathBuf) -> Result<PathBuf, ModuleError> {
     match args.follow && host.files().stat_followed(&path)?.is_some() {
         true => host.resolve(&path),
@@ -232,7 +264,8 @@ fn directories(args: &Args) -> Desired {
     }
 }
 
-/// Returns the file attributes that the task asks for; `original` is the source's mode, used by `mode: preserve`.
+/// Returns the file attributes that the task asks for; `original` is the source's mode, used by
+/// `mode: preserve`.
 fn attributes(args: &Args, original: Option<Mode>) -> Desired {
     let mode = match &args.mode {
         Some(CopyMode::Exactly(mode)) => Some(mode.clone()),
@@ -251,7 +284,8 @@ fn attributes(args: &Args, original: Option<Mode>) -> Desired {
     }
 }
 
-/// Writes one file, honouring `checksum`, `force`, `backup` and `validate`. `name` and `original` are the source's file name and mode.
+/// Writes one file, honouring `checksum`, `force`, `backup` and `validate`. `name` and `original`
+/// are the source's file name and mode.
 fn copy_one_file(
     args: &Args,
     host: &mut Host,
@@ -266,10 +300,12 @@ fn copy_one_file(
         };
         let found = digest::hex("sha1", &bytes).unwrap_or_default();
         if !found.eq_ignore_ascii_case(expected) {
-            return Err(Failure::new("Copied file does not match the expected checksum. Transfer failed.")
-                .with("checksum", found)
-                .with("expected_checksum", expected.as_str())
-                .into());
+            return Err(Failure::new(
+                "Copied file does not match the expected checksum. Transfer failed.",
+            )
+            .with("checksum", found)
+            .with("expected_checksum", expected.as_str())
+            .into());
         }
     }
     let dest = resolve_dest(args, host, name)?;
@@ -282,7 +318,10 @@ fn copy_one_file(
     if let Some(stat) = host.files().stat_followed(&dest)?
         && stat.kind == FileKind::Directory
     {
-        return Err(ModuleError::failed(format!("{} is a directory, a file cannot take its place", dest.display())));
+        return Err(ModuleError::failed(format!(
+            "{} is a directory, a file cannot take its place",
+            dest.display()
+        )));
     }
     // Compute both digests now, so that a large file is read only once. Read errors are reported
     // below, where the digests are used.
@@ -303,7 +342,8 @@ fn copy_one_file(
     host.describe(&dest, outcome)
 }
 
-/// Adds the file's SHA-1 to the result as `checksum`, and its MD5 as `md5sum` if the task changed something.
+/// Adds the file's SHA-1 to the result as `checksum`, and its MD5 as `md5sum` if the task changed
+/// something.
 fn with_digests(host: &mut Host, path: &Path, outcome: Outcome) -> Result<Outcome, ModuleError> {
     let (fields, algorithms) = (["checksum", "md5sum"], ["sha1", "md5"]);
     let wanted = if host.changed() { 2 } else { 1 };
@@ -312,7 +352,10 @@ fn with_digests(host: &mut Host, path: &Path, outcome: Outcome) -> Result<Outcom
         Err(ModuleError::Unknown(why)) => vec![Value::unknown(why); wanted],
         found => found?.into_iter().flatten().map(Value::from).collect(),
     };
-    Ok(fields.into_iter().zip(digests).fold(outcome, |outcome, (field, digest)| outcome.with(field, digest)))
+    Ok(fields
+        .into_iter()
+        .zip(digests)
+        .fold(outcome, |outcome, (field, digest)| outcome.with(field, digest)))
 }
 
 /// Refuses to copy a directory into itself, because each run would copy the previous copy one level
@@ -322,14 +365,21 @@ fn refuse_copy_into_itself(host: &mut Host, source: &Path, dest: &Path) -> Resul
     if to == from || !to.starts_with(&from) {
         return Ok(());
     }
-    Err(ModuleError::failed(format!("cannot copy {} into itself: {} lies in it", source.display(), dest.display())))
+    Err(ModuleError::failed(format!(
+        "cannot copy {} into itself: {} lies in it",
+        source.display(),
+        dest.display()
+    )))
 }
 
 /// Copies a file or directory that is already on the host (`remote_src: true`).
 fn copy_remote_src(args: &Args, host: &mut Host, src: &str) -> Result<Outcome, ModuleError> {
-    let path = PathBuf::from_value(&Value::str(src)).map_err(|why| ModuleError::failed(format!("argument `src` of `copy` {why}")))?;
+    let path = PathBuf::from_value(&Value::str(src))
+        .map_err(|why| ModuleError::failed(format!("argument `src` of `copy` {why}")))?;
     let Some(stat) = host.files().stat_followed(&path)? else {
-        return Err(Failure::new(format!("Source {src} not found")).hint("with `remote_src: true`, `src` is a path on the host").into());
+        return Err(Failure::new(format!("Source {src} not found"))
+            .hint("with `remote_src: true`, `src` is a path on the host")
+            .into());
     };
     if stat.kind == FileKind::Directory {
         refuse_copy_into_itself(host, &path, &args.dest)?;
@@ -342,7 +392,13 @@ fn copy_remote_src(args: &Args, host: &mut Host, src: &str) -> Result<Outcome, M
         host.inherit_secrecy(&path);
         let bytes = host.files().bulk(&path)?.unwrap_or_default();
         let mode = host.files().plain_mode(&path, &stat)?;
-        return copy_one_file(args, host, Content::of(bytes), name.as_deref(), Some(Mode::Bits(mode)));
+        return copy_one_file(
+            args,
+            host,
+            Content::of(bytes),
+            name.as_deref(),
+            Some(Mode::Bits(mode)),
+        );
     }
     let dest = match name {
         Some(name) if !src.ends_with('/') => args.dest.join(name),

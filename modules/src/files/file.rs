@@ -70,10 +70,14 @@ crate::module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.state == Some(State::Absent) && host.files().is_closed(&args.path) {
-        host.warn(format!("Insufficient permissions to access {}. Treating as absent", args.path.display()));
+        host.warn(format!(
+            "Insufficient permissions to access {}. Treating as absent",
+            args.path.display()
+        ));
         return Ok(Outcome::new().with("path", lossless_path(&args.path)).with("state", "absent"));
     }
-    let may_remove = args.state == Some(State::Absent) && !(host.supposes() && host.files().stays_missing(&args.path)?);
+    let may_remove = args.state == Some(State::Absent)
+        && !(host.supposes() && host.files().stays_missing(&args.path)?);
     if may_remove || args.state == Some(State::File) || args.state.is_none() && !args.recurse {
         host.suppose_there();
     }
@@ -103,7 +107,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let outcome = match state {
         State::Absent => {
-            host.files().converge(&args.path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
+            host.files().converge(
+                &args.path,
+                &Desired { entry: Some(Entry::Absent), ..Desired::default() },
+            )?;
             Ok(Outcome::new().with("path", lossless_path(&args.path)).with("state", "absent"))
         }
         State::Directory => directory(args, host),
@@ -112,20 +119,29 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         State::Link => link(args, host, there),
         State::Hard => hard(args, host, there),
     }?;
-    let is_now = |given: &Option<String>| given.as_deref().map_or(state == State::Touch, |time| time == "now");
+    let is_now = |given: &Option<String>| {
+        given.as_deref().map_or(state == State::Touch, |time| time == "now")
+    };
     let times = [("accessed", &args.access_time), ("modified", &args.modification_time)];
-    times.into_iter().filter(|(_, given)| is_now(given)).for_each(|(field, _)| host.leave_time_open(field));
+    times
+        .into_iter()
+        .filter(|(_, given)| is_now(given))
+        .for_each(|(field, _)| host.leave_time_open(field));
     let diff = diff(args, host, goes.flatten());
     Ok(outcome.with("_diff", diff))
 }
 
-/// Implements `_diff_peek`: reports as `appears_binary` whether the first 8 KiB hold a NUL byte, and changes nothing.
+/// Implements `_diff_peek`: reports as `appears_binary` whether the first 8 KiB hold a NUL byte,
+/// and changes nothing.
 fn peek(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = host.files().followed(&args.path)?;
     let is_file = host.files().stat(&path)?.is_some_and(|stat| stat.kind == FileKind::File);
     let start = if is_file { host.files().read(&path)?.unwrap_or_default() } else { Vec::new() };
     let binary = start.iter().take(8 << 10).any(|byte| *byte == 0);
-    host.describe(&path, Outcome::new().with("path", lossless_path(&args.path)).with("appears_binary", binary))
+    host.describe(
+        &path,
+        Outcome::new().with("path", lossless_path(&args.path)).with("appears_binary", binary),
+    )
 }
 
 /// The maximum number of paths listed in the diff of a removed directory.
@@ -137,12 +153,14 @@ fn list_tree(host: &mut Host, path: &Path) -> Result<Option<Value>, ModuleError>
     if host.files().stat(path)?.is_none_or(|stat| stat.kind != FileKind::Directory) {
         return Ok(None);
     }
-    let (mut directories, mut files, mut pending) = (Vec::new(), Vec::new(), vec![path.to_path_buf()]);
+    let (mut directories, mut files, mut pending) =
+        (Vec::new(), Vec::new(), vec![path.to_path_buf()]);
     while let Some(dir) = pending.pop() {
         // Ignore read errors here; the removal reports them.
         for name in host.files().names(&dir).ok().flatten().unwrap_or_default() {
             let path = dir.join(name);
-            let is_directory = host.files().stat(&path)?.is_some_and(|stat| stat.kind == FileKind::Directory);
+            let is_directory =
+                host.files().stat(&path)?.is_some_and(|stat| stat.kind == FileKind::Directory);
             let list = if is_directory { &mut directories } else { &mut files };
             list.push(Value::from(shown(&path)));
             if is_directory {
@@ -156,7 +174,8 @@ fn list_tree(host: &mut Host, path: &Path) -> Result<Option<Value>, ModuleError>
     Ok(Some(Value::map([("directories", Value::list(directories)), ("files", Value::list(files))])))
 }
 
-/// Builds Ansible's `before` and `after` diff from the recorded changes of the path. `goes` lists the content of a removed directory.
+/// Builds Ansible's `before` and `after` diff from the recorded changes of the path. `goes` lists
+/// the content of a removed directory.
 fn diff(args: &Args, host: &Host, goes: Option<Value>) -> Value {
     let mut before = Map::from_iter([(Value::str("path"), Value::from(shown(&args.path)))]);
     let mut after = before.clone();
@@ -205,12 +224,14 @@ fn kind_word(stat: &Stat) -> &'static str {
 /// Returns the attributes and timestamps that the task asks for.
 fn desired(args: &Args, touch: bool) -> Result<Desired, ModuleError> {
     let default = if touch { "now" } else { "preserve" };
-    let time = |given: &Option<String>, format: &str| match given.as_deref().unwrap_or(default) {
+    let time = |given: &Option<String>, format: &str| {
+        match given.as_deref().unwrap_or(default) {
         "preserve" => Ok(None),
         "now" => Ok(Some(SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64())),
         text => parse_time(text, format).map(Some).ok_or_else(|| {
             path_error(args, format!("the time {text:?} does not have the form {format:?}, and is neither `now` nor `preserve`"))
         }),
+    }
     };
     let modification = time(&args.modification_time, &args.modification_time_format)?;
     let access = time(&args.access_time, &args.access_time_format)?;
@@ -247,21 +268,34 @@ fn parse_time(text: &str, format: &str) -> Option<f64> {
         rest = &rest[digits..];
     }
     let [y, m, d, hours, minutes, seconds] = year;
-    let valid = rest.is_empty() && (1..=12).contains(&m) && (1..=31).contains(&d) && hours < 24 && minutes < 60 && seconds < 62;
+    let valid = rest.is_empty()
+        && (1..=12).contains(&m)
+        && (1..=31).contains(&d)
+        && hours < 24
+        && minutes < 60
+        && seconds < 62;
     // Days since 1970 by Howard Hinnant's `days_from_civil`.
     let (y, m) = if m <= 2 { (y - 1, m + 9) } else { (y, m - 3) };
     let (era, year_of_era) = (y.div_euclid(400), y.rem_euclid(400));
-    let days = era * 146_097 + year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + (153 * m + 2) / 5 + d - 1 - 719_468;
+    let days = era * 146_097 + year_of_era * 365 + year_of_era / 4 - year_of_era / 100
+        + (153 * m + 2) / 5
+        + d
+        - 1
+        - 719_468;
     valid.then_some((((days * 24 + hours) * 60 + minutes) * 60 + seconds) as f64)
 }
 
-/// Implements `state: directory`: creates it and missing parents, and sets attributes, with `recurse` on all beneath it too.
+/// Implements `state: directory`: creates it and missing parents, and sets attributes, with
+/// `recurse` on all beneath it too.
 fn directory(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = if args.follow { host.resolve(&args.path)? } else { args.path.clone() };
     if let Some(stat) = host.files().stat(&path)?
         && stat.kind != FileKind::Directory
     {
-        return Err(path_error(args, format!("{} already exists as a {}", shown(&args.path), kind_word(&stat))));
+        return Err(path_error(
+            args,
+            format!("{} already exists as a {}", shown(&args.path), kind_word(&stat)),
+        ));
     }
     let attributes = desired(args, false)?;
     let made = Desired { entry: Some(Entry::Directory), ..attributes.clone() };
@@ -278,7 +312,9 @@ fn directory(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     host.files().converge(&path, &made)?;
     if args.recurse {
-        host.untracked(|host| set_attributes_recursively(host, &path, &attributes, args.follow, &mut BTreeSet::new()))?;
+        host.untracked(|host| {
+            set_attributes_recursively(host, &path, &attributes, args.follow, &mut BTreeSet::new())
+        })?;
         let all = [args.owner.clone(), args.group.clone(), args.mode.as_ref().map(Mode::shown)];
         let all: Vec<String> = all.into_iter().flatten().collect();
         if !all.is_empty() {
@@ -303,7 +339,8 @@ fn set_attributes_recursively(
         let path = dir.join(name);
         let Some(stat) = host.files().stat(&path)? else { continue };
         if stat.kind == FileKind::Link {
-            host.files().converge(&path, &Desired { follow: false, mode: None, ..desired.clone() })?;
+            host.files()
+                .converge(&path, &Desired { follow: false, mode: None, ..desired.clone() })?;
             if !follow {
                 continue;
             }
@@ -329,7 +366,8 @@ fn set_attributes_recursively(
     Ok(())
 }
 
-/// Implements `state: file`: sets the attributes of an existing file. Fails if it is missing, a directory or an unfollowed link.
+/// Implements `state: file`: sets the attributes of an existing file. Fails if it is missing, a
+/// directory or an unfollowed link.
 fn file(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = if args.follow { host.resolve(&args.path)? } else { args.path.clone() };
     match host.files().stat(&path)? {
@@ -342,7 +380,10 @@ fn file(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 .into());
         }
         Some(stat) if matches!(stat.kind, FileKind::Directory | FileKind::Link) => {
-            return Err(path_error(args, format!("file ({}) is {}, cannot continue", shown(&args.path), kind_word(&stat))));
+            return Err(path_error(
+                args,
+                format!("file ({}) is {}, cannot continue", shown(&args.path), kind_word(&stat)),
+            ));
         }
         Some(_) => {}
     }
@@ -362,42 +403,75 @@ fn touch(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Refuses to replace a file or directory with a symlink, unless `force` is set.
-fn require_replaceable(args: &Args, host: &mut Host, there: Option<&Stat>) -> Result<(), ModuleError> {
+fn require_replaceable(
+    args: &Args,
+    host: &mut Host,
+    there: Option<&Stat>,
+) -> Result<(), ModuleError> {
     let Some(stat) = there.filter(|stat| stat.kind != FileKind::Link) else {
         return Ok(());
     };
     if !args.force {
-        let message = format!("refusing to convert from {} to symlink for {}", kind_word(stat), shown(&args.path));
+        let message = format!(
+            "refusing to convert from {} to symlink for {}",
+            kind_word(stat),
+            shown(&args.path)
+        );
         return Err(path_error(args, message));
     }
-    if stat.kind == FileKind::Directory && host.files().list(&args.path)?.is_some_and(|names| !names.is_empty()) {
-        return Err(path_error(args, format!("the directory {} is not empty, refusing to convert it", shown(&args.path))));
+    if stat.kind == FileKind::Directory
+        && host.files().list(&args.path)?.is_some_and(|names| !names.is_empty())
+    {
+        return Err(path_error(
+            args,
+            format!("the directory {} is not empty, refusing to convert it", shown(&args.path)),
+        ));
     }
     Ok(())
 }
 
-/// Implements `state: link`: creates or retargets the symlink and sets attributes. `there` is what is at the path now.
+/// Implements `state: link`: creates or retargets the symlink and sets attributes. `there` is what
+/// is at the path now.
 fn link(args: &Args, host: &mut Host, there: Option<Stat>) -> Result<Outcome, ModuleError> {
     let target = there.as_ref().and_then(|stat| stat.target.as_ref()).map(|target| shown(target));
     let Some(src) = args.src.clone().or(target) else {
         return Err(path_error(args, "src is required for creating new symlinks".into()));
     };
     let is_directory = there.as_ref().is_some_and(|stat| stat.kind == FileKind::Directory);
-    let base = if is_directory { args.path.as_path() } else { args.path.parent().unwrap_or(Path::new("/")) };
+    let base = if is_directory {
+        args.path.as_path()
+    } else {
+        args.path.parent().unwrap_or(Path::new("/"))
+    };
     let leads_to = normal(&base.join(&src));
     let guessed = host.taken();
     // Assume that a target which an earlier task may create exists. The apply fails if it does not.
-    if !args.force && args.src.is_some() && host.files().stat_followed(&leads_to)?.is_none() && host.taken() == guessed {
-        let message = format!("src file does not exist, use 'force=yes' if you really want to create the link: {}", shown(&leads_to));
-        return Err(Failure::new(message).with("path", lossless_path(&args.path)).with("src", src.as_str()).into());
+    if !args.force
+        && args.src.is_some()
+        && host.files().stat_followed(&leads_to)?.is_none()
+        && host.taken() == guessed
+    {
+        let message = format!(
+            "src file does not exist, use 'force=yes' if you really want to create the link: {}",
+            shown(&leads_to)
+        );
+        return Err(Failure::new(message)
+            .with("path", lossless_path(&args.path))
+            .with("src", src.as_str())
+            .into());
     }
     require_replaceable(args, host, there.as_ref())?;
-    let mut outcome = Outcome::new().with("dest", lossless_path(&args.path)).with("src", src.as_str());
+    let mut outcome =
+        Outcome::new().with("dest", lossless_path(&args.path)).with("src", src.as_str());
     let made = Desired { entry: Some(Entry::Link(PathBuf::from(&src))), ..Desired::default() };
     host.files().converge(&args.path, &made)?;
     let attributes = desired(args, false)?;
-    let given = attributes.owner.is_some() || attributes.group.is_some() || attributes.mode.is_some() || attributes.flags.is_some();
-    let leads_to = if args.follow && given { Some(host.files().followed(&args.path)?) } else { None };
+    let given = attributes.owner.is_some()
+        || attributes.group.is_some()
+        || attributes.mode.is_some()
+        || attributes.flags.is_some();
+    let leads_to =
+        if args.follow && given { Some(host.files().followed(&args.path)?) } else { None };
     if leads_to.is_some_and(|target| host.files().stat(&target).is_ok_and(|stat| stat.is_none())) {
         outcome = outcome.warn(format!(
             "{}: the link's target does not exist, so its owner, group and mode are not set; `follow: false` sets those of the link",
@@ -411,7 +485,8 @@ fn link(args: &Args, host: &mut Host, there: Option<Stat>) -> Result<Outcome, Mo
     host.describe(&args.path, outcome)
 }
 
-/// Implements `state: hard`: hard-links the path to `src` and sets attributes. `there` is what is at the path now.
+/// Implements `state: hard`: hard-links the path to `src` and sets attributes. `there` is what is
+/// at the path now.
 fn hard(args: &Args, host: &mut Host, there: Option<Stat>) -> Result<Outcome, ModuleError> {
     let Some(src) = &args.src else {
         if there.is_some() && args.state.is_none() {
@@ -427,12 +502,25 @@ fn hard(args: &Args, host: &mut Host, there: Option<Stat>) -> Result<Outcome, Mo
             .with("src", src.as_str())
             .into());
     };
-    let same = there.as_ref().is_some_and(|stat| (stat.device, stat.inode) == (original.device, original.inode) && stat.inode != 0);
-    if let Some(stat) = there.as_ref().filter(|stat| !same && !args.force && stat.kind != FileKind::Link) {
-        return Err(path_error(args, format!("Cannot link, {} exists at destination {}", kind_word(stat), shown(&args.path))));
+    let same = there.as_ref().is_some_and(|stat| {
+        (stat.device, stat.inode) == (original.device, original.inode) && stat.inode != 0
+    });
+    if let Some(stat) =
+        there.as_ref().filter(|stat| !same && !args.force && stat.kind != FileKind::Link)
+    {
+        return Err(path_error(
+            args,
+            format!("Cannot link, {} exists at destination {}", kind_word(stat), shown(&args.path)),
+        ));
     }
-    host.files().converge(&args.path, &Desired { entry: Some(Entry::Hard(source)), ..desired(args, false)? })?;
-    host.describe(&args.path, Outcome::new().with("dest", lossless_path(&args.path)).with("src", src.as_str()))
+    host.files().converge(
+        &args.path,
+        &Desired { entry: Some(Entry::Hard(source)), ..desired(args, false)? },
+    )?;
+    host.describe(
+        &args.path,
+        Outcome::new().with("dest", lossless_path(&args.path)).with("src", src.as_str()),
+    )
 }
 
 #[cfg(test)]
@@ -453,51 +541,92 @@ mod tests {
     #[test]
     fn makes_directories_with_parents() {
         let mut bench = Bench::new();
-        let (outcome, changes) = bench.law(&MODULE, json!({"path": "/scratch/a/b", "state": "directory", "mode": "0750"}));
+        let (outcome, changes) = bench
+            .law(&MODULE, json!({"path": "/scratch/a/b", "state": "directory", "mode": "0750"}));
         assert_eq!(changes.len(), 2);
         assert_eq!(bench.tree(), ["a/ 750", "a/b/ 750"]);
-        assert_eq!((returned(&outcome, "mode"), returned(&outcome, "state")), ("0750".into(), "directory".into()));
+        assert_eq!(
+            (returned(&outcome, "mode"), returned(&outcome, "state")),
+            ("0750".into(), "directory".into())
+        );
     }
 
     #[test]
     fn links_and_refuses() {
         let mut bench = Bench::new();
         bench.write("target", "x");
-        let (outcome, _) = bench.law(&MODULE, json!({"path": "/scratch/l", "src": "target", "state": "link"}));
-        assert_eq!((returned(&outcome, "src"), returned(&outcome, "state")), ("target".into(), "link".into()));
-        assert!(bench.failure(&MODULE, json!({"path": "/scratch/m", "src": "no", "state": "link"})).starts_with("src file does not exist"));
-        assert!(bench.failure(&MODULE, json!({"path": "/scratch/target", "src": "l", "state": "link"})).starts_with("refusing to convert"));
-        bench.law(&MODULE, json!({"path": "/scratch/m", "src": "no", "state": "link", "force": true}));
-        let (_, changes) = bench.law(&MODULE, json!({"path": "/scratch/l", "src": "m", "state": "link", "force": true}));
+        let (outcome, _) =
+            bench.law(&MODULE, json!({"path": "/scratch/l", "src": "target", "state": "link"}));
+        assert_eq!(
+            (returned(&outcome, "src"), returned(&outcome, "state")),
+            ("target".into(), "link".into())
+        );
+        assert!(
+            bench
+                .failure(&MODULE, json!({"path": "/scratch/m", "src": "no", "state": "link"}))
+                .starts_with("src file does not exist")
+        );
+        assert!(
+            bench
+                .failure(&MODULE, json!({"path": "/scratch/target", "src": "l", "state": "link"}))
+                .starts_with("refusing to convert")
+        );
+        bench.law(
+            &MODULE,
+            json!({"path": "/scratch/m", "src": "no", "state": "link", "force": true}),
+        );
+        let (_, changes) = bench.law(
+            &MODULE,
+            json!({"path": "/scratch/l", "src": "m", "state": "link", "force": true}),
+        );
         assert_eq!(changes.len(), 1);
     }
 
     #[test]
     fn only_touch_makes_files() {
         let mut bench = Bench::new();
-        assert!(bench.failure(&MODULE, json!({"path": "/scratch/no"})).contains("is absent, cannot continue"));
+        assert!(
+            bench
+                .failure(&MODULE, json!({"path": "/scratch/no"}))
+                .contains("is absent, cannot continue")
+        );
         let keep = json!({"path": "/scratch/f", "state": "touch", "modification_time": "preserve", "access_time": "preserve"});
         bench.law(&MODULE, keep);
-        assert!(!bench.apply(&MODULE, json!({"path": "/scratch/f", "state": "touch"})).1.is_empty());
-        let (_, changes) = bench.law(&MODULE, json!({"path": "/scratch/f", "modification_time": "202001020304.05"}));
+        assert!(
+            !bench.apply(&MODULE, json!({"path": "/scratch/f", "state": "touch"})).1.is_empty()
+        );
+        let (_, changes) = bench
+            .law(&MODULE, json!({"path": "/scratch/f", "modification_time": "202001020304.05"}));
         assert_eq!((changes[0].fields[0].name.as_str(), changes[0].fields.len()), ("modified", 1));
         bench.law(&MODULE, json!({"path": "/scratch/f", "mode": "0600"}));
         assert_eq!(bench.tree(), ["f 600 "]);
-        assert!(bench.failure(&MODULE, json!({"path": "/scratch/f", "state": "directory"})).ends_with("already exists as a file"));
+        assert!(
+            bench
+                .failure(&MODULE, json!({"path": "/scratch/f", "state": "directory"}))
+                .ends_with("already exists as a file")
+        );
     }
 
     #[test]
     fn sets_attributes_of_lsattr() {
         let mut bench = Bench::new();
         bench.write("f", "x");
-        let (_, changes) = bench.law(&MODULE, json!({"path": "/scratch/f", "attributes": "+Ad", "mode": "0600"}));
+        let (_, changes) =
+            bench.law(&MODULE, json!({"path": "/scratch/f", "attributes": "+Ad", "mode": "0600"}));
         let names: Vec<&str> = changes[0].fields.iter().map(|field| field.name.as_str()).collect();
         assert_eq!(names, ["mode", "attributes"]);
         let (_, changes) = bench.law(&MODULE, json!({"path": "/scratch/f", "attributes": "d"}));
         let after = changes[0].fields[0].after.to_string();
         assert!(after.contains('d') && !after.contains('A'), "{after}");
-        bench.law(&MODULE, json!({"path": "/scratch/new", "state": "directory", "attributes": "+d"}));
-        assert!(bench.failure(&MODULE, json!({"path": "/dev/null", "attributes": "+d"})).ends_with("its file system keeps none"));
+        bench.law(
+            &MODULE,
+            json!({"path": "/scratch/new", "state": "directory", "attributes": "+d"}),
+        );
+        assert!(
+            bench
+                .failure(&MODULE, json!({"path": "/dev/null", "attributes": "+d"}))
+                .ends_with("its file system keeps none")
+        );
     }
 
     #[test]
@@ -512,7 +641,10 @@ mod tests {
         assert_eq!(bench.tree(), ["d/ 740", "d/e/ 740", "d/e/f 640 x", "d/l -> ../f", "f 640 y"]);
         std::os::unix::fs::symlink("own", bench.path("d/own")).unwrap();
         bench.law(&MODULE, json!({"path": "/scratch/d", "state": "directory", "recurse": true, "follow": false, "mode": "u=rwX,go="}));
-        assert_eq!(bench.tree(), ["d/ 700", "d/e/ 700", "d/e/f 600 x", "d/l -> ../f", "d/own -> own", "f 640 y"]);
+        assert_eq!(
+            bench.tree(),
+            ["d/ 700", "d/e/ 700", "d/e/f 600 x", "d/l -> ../f", "d/own -> own", "f 640 y"]
+        );
         bench.law(&MODULE, json!({"path": "/scratch/d", "state": "absent"}));
         assert_eq!(bench.tree(), ["f 640 y"]);
     }

@@ -39,14 +39,23 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.force && args.sparse {
-        return Err(ModuleError::failed("parameters values are mutually exclusive: force=true|sparse=true"));
+        return Err(ModuleError::failed(
+            "parameters values are mutually exclusive: force=true|sparse=true",
+        ));
     }
-    let given = args.blocksize.as_ref().map(|given| read(given, 1).and_then(|size| if size > 0 { Ok(size) } else { Err(UNREADABLE) }));
+    let given = args.blocksize.as_ref().map(|given| {
+        read(given, 1).and_then(|size| if size > 0 { Ok(size) } else { Err(UNREADABLE) })
+    });
     let given = given.transpose().map_err(|why| match why {
-        FRACTION => invalid_size("blocksize", args.blocksize.as_ref(), "invalid blocksize value: bytes require an integer value"),
+        FRACTION => invalid_size(
+            "blocksize",
+            args.blocksize.as_ref(),
+            "invalid blocksize value: bytes require an integer value",
+        ),
         why => invalid_size("blocksize", args.blocksize.as_ref(), why),
     })?;
-    let size = read(&args.size, given.unwrap_or(DEFAULT_BLOCK_BYTES)).map_err(|why| invalid_size("size", Some(&args.size), why))?;
+    let size = read(&args.size, given.unwrap_or(DEFAULT_BLOCK_BYTES))
+        .map_err(|why| invalid_size("size", Some(&args.size), why))?;
     let block = given.unwrap_or_else(|| default_block_size(&args.size.to_string(), size));
     let path = host.resolve(&args.path)?;
     let there = host.files().stat(&path)?;
@@ -54,8 +63,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let failure = Failure::new(format!("{} exists but is not a regular file", path.display()));
         return Err(failure.hint(format!("it is a {}", stat.kind.word())).into());
     }
-    if there.is_none() && host.files().stat_followed(path.parent().unwrap_or(Path::new("/")))?.is_none() {
-        return Err(host.premature(Failure::new("parent directory of the file must exist prior to run this module")));
+    if there.is_none()
+        && host.files().stat_followed(path.parent().unwrap_or(Path::new("/")))?.is_none()
+    {
+        return Err(host.premature(Failure::new(
+            "parent directory of the file must exist prior to run this module",
+        )));
     }
     let shown = path.display().to_string();
     let empty = there.is_none().then(|| Entry::File(Content::of(Vec::new())));
@@ -72,15 +85,33 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         outcome = outcome.with("cmd", steps.last().map_or_else(made, Command::line));
     }
     if before != size || args.force {
-        let after = if before == size { Value::from(format!("{size} (written anew)")) } else { Value::from(size) };
-        host.record(Change::new(Action::Update, "file", shown.as_str()).field("size", before, after));
+        let after = if before == size {
+            Value::from(format!("{size} (written anew)"))
+        } else {
+            Value::from(size)
+        };
+        host.record(
+            Change::new(Action::Update, "file", shown.as_str()).field("size", before, after),
+        );
         host.foresee("sized file", &shown, Value::from(size));
-        let doing = format!("creating file {shown} with size {} from source {}", args.size, args.source.display());
+        let doing = format!(
+            "creating file {shown} with size {} from source {}",
+            args.size,
+            args.source.display()
+        );
         let done = host.carry_out_quietly(&steps);
-        done.map_err(|halt| halt.returning(format!("dd error while {doing}: see stderr for details")))?;
-        let length = if host.is_live() { host.files().stat(&path)?.map_or(0, |stat| stat.size) } else { size };
+        done.map_err(|halt| {
+            halt.returning(format!("dd error while {doing}: see stderr for details"))
+        })?;
+        let length = if host.is_live() {
+            host.files().stat(&path)?.map_or(0, |stat| stat.size)
+        } else {
+            size
+        };
         if length != size {
-            return Err(ModuleError::failed(format!("module error while {doing}: file is {length} bytes long")));
+            return Err(ModuleError::failed(format!(
+                "module error while {doing}: file is {length} bytes long"
+            )));
         }
     }
     let sizes = Value::map([
@@ -91,7 +122,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ("si", Value::from(format_size(size, 1000, "B"))),
     ]);
     let difference = size as i64 - before as i64;
-    let outcome = host.describe(&path, outcome.with("path", shown).with("filesize", sizes).with("size_diff", difference))?;
+    let outcome = host.describe(
+        &path,
+        outcome.with("path", shown).with("filesize", sizes).with("size_diff", difference),
+    )?;
     Ok(outcome.with("size", size))
 }
 
@@ -145,7 +179,9 @@ fn steps(args: &Args, path: &Path, from: u64, size: u64, block: u64) -> Vec<Comm
 /// in `text` (1 MB at most) and 1 that divides `size`.
 fn default_block_size(text: &str, size: u64) -> u64 {
     let unit = text.trim().trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
-    let unit = bytes(&format!("1{unit}"), DEFAULT_BLOCK_BYTES).unwrap_or(DEFAULT_BLOCK_BYTES).min(1_000_000);
+    let unit = bytes(&format!("1{unit}"), DEFAULT_BLOCK_BYTES)
+        .unwrap_or(DEFAULT_BLOCK_BYTES)
+        .min(1_000_000);
     [DEFAULT_BLOCK_BYTES, unit].into_iter().find(|block| size.is_multiple_of(*block)).unwrap_or(1)
 }
 
@@ -172,7 +208,11 @@ fn bytes(text: &str, block: u64) -> Result<u64, &'static str> {
         return Err(FRACTION);
     }
     let size = number * factor;
-    if (0.0..1.8e19).contains(&size) { Ok(size.round() as u64) } else { Err("invalid size: too large") }
+    if (0.0..1.8e19).contains(&size) {
+        Ok(size.round() as u64)
+    } else {
+        Err("invalid size: too large")
+    }
 }
 
 /// Formats a human-readable size, such as `1.5 GiB`. `base` is 1000 or 1024, and `ending` follows
@@ -184,7 +224,8 @@ fn format_size(size: u64, base: u64, ending: &str) -> String {
         power += 1;
     }
     let letters = if base == 1000 { " kMGTPEZY" } else { " KMGTPEZY" };
-    let unit = if power == 0 { "B".to_string() } else { format!("{}{ending}", &letters[power..=power]) };
+    let unit =
+        if power == 0 { "B".to_string() } else { format!("{}{ending}", &letters[power..=power]) };
     match power {
         0 => format!("{size} {unit}"),
         _ => format!("{:?} {unit}", (number * 100.0).round() / 100.0),
@@ -212,15 +253,24 @@ mod tests {
         ] {
             assert_eq!(bytes(text, 4096), size, "{text}");
         }
-        assert_eq!((format_size(3 << 30, 1024, "iB"), format_size(1500, 1000, "B")), ("3.0 GiB".into(), "1.5 kB".into()));
-        let blocks = |text: &str| default_block_size(text, bytes(text, DEFAULT_BLOCK_BYTES).unwrap_or_default());
-        assert_eq!(["3", "1M", "100kB", "5GB", "9B", "1KiB"].map(blocks), [4096, 4096, 1000, 1_000_000, 1, 1024]);
+        assert_eq!(
+            (format_size(3 << 30, 1024, "iB"), format_size(1500, 1000, "B")),
+            ("3.0 GiB".into(), "1.5 kB".into())
+        );
+        let blocks = |text: &str| {
+            default_block_size(text, bytes(text, DEFAULT_BLOCK_BYTES).unwrap_or_default())
+        };
+        assert_eq!(
+            ["3", "1M", "100kB", "5GB", "9B", "1KiB"].map(blocks),
+            [4096, 4096, 1000, 1_000_000, 1, 1024]
+        );
     }
 
     #[test]
     fn files_grow_and_shrink_where_they_are() {
         let mut bench = Bench::new();
-        let length = |bench: &Bench| std::fs::metadata(bench.path("f")).map(|file| file.len()).unwrap_or(0);
+        let length =
+            |bench: &Bench| std::fs::metadata(bench.path("f")).map(|file| file.len()).unwrap_or(0);
         bench.write("f", "begins so");
         for (size, wanted) in [("3K", 3072), ("4B", 4), ("10B", 10)] {
             bench.law(&MODULE, json!({"path": "/scratch/f", "size": size}));
@@ -237,7 +287,10 @@ mod tests {
             let said = bench.failure(&MODULE, given);
             assert!(said.contains(why), "{said}");
         }
-        bench.law(&MODULE, json!({"path": "/scratch/new", "size": "1M", "sparse": true, "mode": "0600"}));
+        bench.law(
+            &MODULE,
+            json!({"path": "/scratch/new", "size": "1M", "sparse": true, "mode": "0600"}),
+        );
         assert!(bench.tree().iter().any(|line| line.starts_with("new 600")));
     }
 }

@@ -114,7 +114,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 fn search(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let names = |sources: &[String]| -> Result<Vec<Name>, ModuleError> {
         let read = |source: &String| match args.use_regex {
-            true => Pattern::at_start(source, Flags::default()).map(Name::Regex).map_err(ModuleError::failed),
+            true => Pattern::at_start(source, Flags::default())
+                .map(Name::Regex)
+                .map_err(ModuleError::failed),
             false => Ok(Name::Wildcard(source.clone())),
         };
         sources.iter().map(read).collect()
@@ -128,8 +130,16 @@ fn search(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         patterns: names(&args.patterns)?,
         excludes: names(&args.excludes)?,
         contains: contains.transpose().map_err(ModuleError::failed)?,
-        age: parse_bound(args.age.as_deref(), "age", &[('s', 1), ('m', 60), ('h', 3600), ('d', 86_400), ('w', 604_800)])?,
-        size: parse_bound(args.size.as_deref(), "size", &[('b', 1), ('k', 1 << 10), ('m', 1 << 20), ('g', 1 << 30), ('t', 1 << 40)])?,
+        age: parse_bound(
+            args.age.as_deref(),
+            "age",
+            &[('s', 1), ('m', 60), ('h', 3600), ('d', 86_400), ('w', 604_800)],
+        )?,
+        size: parse_bound(
+            args.size.as_deref(),
+            "size",
+            &[('b', 1), ('k', 1 << 10), ('m', 1 << 20), ('g', 1 << 30), ('t', 1 << 40)],
+        )?,
         now: SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64(),
         found: Vec::new(),
         examined: 0,
@@ -137,17 +147,23 @@ fn search(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     for path in &args.paths {
         match host.files().stat_followed(path)? {
-            Some(stat) if stat.kind == FileKind::Directory => match search.directory(host, path, 1)? {
-                Ok(()) => {}
-                Err(why) => search.skip(host, path, why),
-            },
+            Some(stat) if stat.kind == FileKind::Directory => {
+                match search.directory(host, path, 1)? {
+                    Ok(()) => {}
+                    Err(why) => search.skip(host, path, why),
+                }
+            }
             _ => {
                 let why = format!("'{}' is not a directory", path.display());
                 search.skip(host, path, why);
             }
         }
     }
-    let message = if search.skipped.is_empty() { "All paths examined" } else { "Not all paths examined, check warnings for details" };
+    let message = if search.skipped.is_empty() {
+        "All paths examined"
+    } else {
+        "Not all paths examined, check warnings for details"
+    };
     let matched = search.found.len();
     Ok(Outcome::new()
         .with("files", Value::list(search.found))
@@ -157,8 +173,13 @@ fn search(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .with("msg", message))
 }
 
-/// Parses `age` or `size` into seconds or bytes, and whether a leading minus makes it an upper bound. `None` if not given or empty.
-fn parse_bound(text: Option<&str>, what: &str, units: &[(char, i64)]) -> Result<Option<(i64, bool)>, ModuleError> {
+/// Parses `age` or `size` into seconds or bytes, and whether a leading minus makes it an upper
+/// bound. `None` if not given or empty.
+fn parse_bound(
+    text: Option<&str>,
+    what: &str,
+    units: &[(char, i64)],
+) -> Result<Option<(i64, bool)>, ModuleError> {
     let Some(text) = text.map(str::trim).filter(|text| !text.is_empty()) else {
         return Ok(None);
     };
@@ -166,8 +187,11 @@ fn parse_bound(text: Option<&str>, what: &str, units: &[(char, i64)]) -> Result<
     let lower = rest.to_ascii_lowercase();
     let unit = units.iter().find(|(unit, _)| lower.ends_with(*unit));
     let digits = unit.map_or(lower.as_str(), |_| &lower[..lower.len() - 1]);
-    let number: i64 =
-        digits.parse().map_err(|_| ModuleError::failed(format!("failed to process {what}: {text:?} is not a number with a unit")))?;
+    let number: i64 = digits.parse().map_err(|_| {
+        ModuleError::failed(format!(
+            "failed to process {what}: {text:?} is not a number with a unit"
+        ))
+    })?;
     Ok(Some((number.saturating_mul(unit.map_or(1, |(_, factor)| *factor)), negative)))
 }
 
@@ -184,7 +208,12 @@ impl Search<'_> {
     }
 
     /// Searches a directory. The inner error says why the search of this whole path was abandoned.
-    fn directory(&mut self, host: &mut Host, dir: &Path, level: u64) -> Result<Result<(), String>, ModuleError> {
+    fn directory(
+        &mut self,
+        host: &mut Host,
+        dir: &Path,
+        level: u64,
+    ) -> Result<Result<(), String>, ModuleError> {
         let mut below = Vec::new();
         host.files().require_known_entries(dir)?;
         let names = match host.files().names(dir) {
@@ -206,7 +235,9 @@ impl Search<'_> {
             let Some(stat) = host.files().stat(&path)? else { continue };
             self.examined += 1;
             let followed = if self.args.follow { host.files().stat_followed(&path)? } else { None };
-            if stat.kind == FileKind::Directory || followed.as_ref().is_some_and(|f| f.kind == FileKind::Directory) {
+            if stat.kind == FileKind::Directory
+                || followed.as_ref().is_some_and(|f| f.kind == FileKind::Directory)
+            {
                 below.push(path.clone());
             }
             if self.limit_reached() || name.starts_with('.') && !self.args.hidden {
@@ -226,8 +257,15 @@ impl Search<'_> {
         Ok(Ok(()))
     }
 
-    /// Returns true if the entry passes all the task's filters. The inner error says why `contains` could not be checked.
-    fn fits(&self, host: &mut Host, name: &str, path: &Path, stat: &Stat) -> Result<Result<bool, String>, ModuleError> {
+    /// Returns true if the entry passes all the task's filters. The inner error says why `contains`
+    /// could not be checked.
+    fn fits(
+        &self,
+        host: &mut Host,
+        name: &str,
+        path: &Path,
+        stat: &Stat,
+    ) -> Result<Result<bool, String>, ModuleError> {
         let kind = match self.args.file_type {
             FileType::Any => true,
             FileType::File => stat.kind == FileKind::File,
@@ -255,33 +293,53 @@ impl Search<'_> {
         let is_file = stat.kind == FileKind::File;
         let fits = kind
             && mode
-            && (self.patterns.is_empty() || self.patterns.iter().any(|pattern| pattern.matches(name)))
+            && (self.patterns.is_empty()
+                || self.patterns.iter().any(|pattern| pattern.matches(name)))
             && !self.excludes.iter().any(|pattern| pattern.matches(name))
             && within(self.now - time, self.age)
             && (!is_file || within(stat.size as f64, self.size));
         if fits && is_file { self.content_matches(host, path) } else { Ok(Ok(fits)) }
     }
 
-    /// Returns true if the file matches `contains`, or that is not given. The inner error says why the file could not be decoded.
-    fn content_matches(&self, host: &mut Host, path: &Path) -> Result<Result<bool, String>, ModuleError> {
+    /// Returns true if the file matches `contains`, or that is not given. The inner error says why
+    /// the file could not be decoded.
+    fn content_matches(
+        &self,
+        host: &mut Host,
+        path: &Path,
+    ) -> Result<Result<bool, String>, ModuleError> {
         let Some(pattern) = &self.contains else { return Ok(Ok(true)) };
         let bytes = host.files().read(path)?.unwrap_or_default();
         let text = match &self.args.encoding {
             None => match String::from_utf8(bytes) {
                 Ok(text) => text,
-                Err(_) => return Ok(Err(format!("Failed to decode the file '{}' with encoding: UTF-8 (Python default)", path.display()))),
+                Err(_) => {
+                    return Ok(Err(format!(
+                        "Failed to decode the file '{}' with encoding: UTF-8 (Python default)",
+                        path.display()
+                    )));
+                }
             },
             Some(name) => match encoding::decode(&bytes, name, host) {
                 Ok(text) => text,
-                Err(encoding::Trouble::Unknown) => return Ok(Err(format!("unknown encoding: {name}"))),
+                Err(encoding::Trouble::Unknown) => {
+                    return Ok(Err(format!("unknown encoding: {name}")));
+                }
                 Err(_) => {
-                    return Ok(Err(format!("Failed to decode the file '{}' with encoding: {name}", path.display())));
+                    return Ok(Err(format!(
+                        "Failed to decode the file '{}' with encoding: {name}",
+                        path.display()
+                    )));
                 }
             },
         };
         // Python reads the file with universal newlines, and each line keeps its newline.
         let text = text.replace("\r\n", "\n").replace('\r', "\n");
-        Ok(Ok(if self.args.read_whole_file { pattern.found(&text) } else { text.split_inclusive('\n').any(|line| pattern.found(line)) }))
+        Ok(Ok(if self.args.read_whole_file {
+            pattern.found(&text)
+        } else {
+            text.split_inclusive('\n').any(|line| pattern.found(line))
+        }))
     }
 
     /// Adds a match to the results, with its stat fields, owner names and, if requested, checksum.
@@ -317,9 +375,13 @@ mod tests {
         let name = bench.path("").join(std::ffi::OsStr::from_bytes(b"caf\xe9"));
         std::fs::write(&name, "x").unwrap();
         let (outcome, _) = bench.law(&MODULE, json!({"paths": "/scratch"}));
-        let path = outcome.returns.get("files").and_then(Value::as_list).unwrap()[0].get("path").unwrap().to_string();
+        let path = outcome.returns.get("files").and_then(Value::as_list).unwrap()[0]
+            .get("path")
+            .unwrap()
+            .to_string();
         bench.law(&crate::files::file::MODULE, json!({"path": path, "mode": "0600"}));
-        bench.law(&crate::commands::command::MODULE, json!({"argv": ["rm", path], "removes": path}));
+        bench
+            .law(&crate::commands::command::MODULE, json!({"argv": ["rm", path], "removes": path}));
         assert!(!name.exists());
     }
 
@@ -327,20 +389,45 @@ mod tests {
     fn a_plan_searches_once_until_a_task_would_change_something() {
         let mut bench = Bench::new();
         let matched = |bench: &mut Bench, live: bool, patterns: &str| {
-            let outcome = bench.run(live, &MODULE, json!({"paths": "/scratch", "patterns": patterns})).result.unwrap();
+            let outcome = bench
+                .run(live, &MODULE, json!({"paths": "/scratch", "patterns": patterns}))
+                .result
+                .unwrap();
             outcome.returns.get("matched").and_then(Value::as_int).unwrap()
         };
         bench.write("a", "");
         assert_eq!(matched(&mut bench, false, "*"), 1);
         bench.write("b", "");
-        assert_eq!([matched(&mut bench, false, "*"), matched(&mut bench, false, "?")], [1, 2], "only the same search is spared");
-        bench.run(false, &crate::files::file::MODULE, json!({"path": "/scratch/c", "state": "touch"})).result.unwrap();
+        assert_eq!(
+            [matched(&mut bench, false, "*"), matched(&mut bench, false, "?")],
+            [1, 2],
+            "only the same search is spared"
+        );
+        bench
+            .run(
+                false,
+                &crate::files::file::MODULE,
+                json!({"path": "/scratch/c", "state": "touch"}),
+            )
+            .result
+            .unwrap();
         assert_eq!(matched(&mut bench, false, "*"), 3);
-        bench.run(false, &crate::files::file::MODULE, json!({"path": "/scratch/c", "state": "absent"})).result.unwrap();
+        bench
+            .run(
+                false,
+                &crate::files::file::MODULE,
+                json!({"path": "/scratch/c", "state": "absent"}),
+            )
+            .result
+            .unwrap();
         assert_eq!(matched(&mut bench, false, "*"), 2);
         assert_eq!(matched(&mut bench, true, "*"), 2);
         bench.write("d", "");
-        assert_eq!([matched(&mut bench, true, "*"), matched(&mut bench, false, "*")], [3, 3], "an apply looks each time");
+        assert_eq!(
+            [matched(&mut bench, true, "*"), matched(&mut bench, false, "*")],
+            [3, 3],
+            "an apply looks each time"
+        );
     }
 
     #[test]

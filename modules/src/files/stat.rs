@@ -86,7 +86,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     found.extend(counts.map(|(name, count)| (Value::str(name), count.into())));
     names(host, &stat, &mut found)?;
     if args.get_checksum && stat.kind == FileKind::File {
-        let digest = digest_or_unknown(host.files().digest(&args.path, args.checksum_algorithm.word()))?;
+        let digest =
+            digest_or_unknown(host.files().digest(&args.path, args.checksum_algorithm.word()))?;
         found.insert(Value::str("checksum"), digest);
     }
     if args.get_md5 && stat.kind == FileKind::File {
@@ -105,12 +106,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     if args.get_selinux_context {
         let context = host.files().selinux_context(&args.path);
-        let parts = context.map_or_else(|| vec![Value::Null; 3], |parts| parts.into_iter().map(Value::from).collect());
+        let parts = context.map_or_else(
+            || vec![Value::Null; 3],
+            |parts| parts.into_iter().map(Value::from).collect(),
+        );
         found.insert(Value::str("selinux_context"), Value::list(parts));
     }
     if args.get_attributes {
         let letters = host.files().letters(&args.path, &stat).unwrap_or_default();
-        found.insert(Value::str("attributes"), Value::list(attribute_names(&letters).into_iter().map(Value::str)));
+        found.insert(
+            Value::str("attributes"),
+            Value::list(attribute_names(&letters).into_iter().map(Value::str)),
+        );
         found.insert(Value::str("attr_flags"), letters.into());
         if let Some(generation) = host.files().generation(&args.path, &stat) {
             found.insert(Value::str("version"), generation.to_string().into());
@@ -120,7 +127,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("stat", found))
 }
 
-/// Converts a digest into a result value, which is "unknown" if a plan cannot know the file's content.
+/// Converts a digest into a result value, which is "unknown" if a plan cannot know the file's
+/// content.
 fn digest_or_unknown(digest: Result<Option<String>, ModuleError>) -> Result<Value, ModuleError> {
     match digest {
         Err(ModuleError::Unknown(why)) => Ok(Value::unknown(why)),
@@ -187,7 +195,8 @@ fn accessible(stat: &Stat, bit: u32) -> bool {
         return bit != 1 || stat.mode & 0o111 != 0;
     }
     let group = rustix::process::getegid().as_raw();
-    let in_group = group == stat.gid || rustix::process::getgroups().is_ok_and(|all| all.iter().any(|g| g.as_raw() == stat.gid));
+    let in_group = group == stat.gid
+        || rustix::process::getgroups().is_ok_and(|all| all.iter().any(|g| g.as_raw() == stat.gid));
     let shift = match (user == stat.uid, in_group) {
         (true, _) => 6,
         (false, true) => 3,
@@ -216,7 +225,11 @@ mod tests {
         let mut bench = Bench::new();
         bench.write("f", "x");
         bench.write("suid", "x");
-        std::fs::set_permissions(bench.path("suid"), std::os::unix::fs::PermissionsExt::from_mode(0o4755)).unwrap();
+        std::fs::set_permissions(
+            bench.path("suid"),
+            std::os::unix::fs::PermissionsExt::from_mode(0o4755),
+        )
+        .unwrap();
         std::os::unix::fs::symlink("f", bench.path("l")).unwrap();
         let mut stat = |args| bench.law(&MODULE, args).0.returns.get("stat").cloned().unwrap();
         let file = stat(json!({"path": "/scratch/f", "checksum_algorithm": "md5"}));
@@ -224,19 +237,38 @@ mod tests {
         assert_eq!(file.get("md5"), None);
         let old = stat(json!({"path": "/scratch/f", "get_md5": true}));
         assert_eq!(old.get("md5"), Some(&Value::str("9dd4e461268c8034f5c8564e155c67a6")));
-        assert_eq!((file.get("mimetype"), file.get("charset")), (Some(&Value::str("text/plain")), Some(&Value::str("us-ascii"))));
-        assert_eq!((file.get("isreg"), file.get("size")), (Some(&Value::Bool(true)), Some(&Value::Int(1))));
-        let counts = ["blocks", "block_size", "device_type"].map(|name| file.get(name).and_then(Value::as_int).unwrap());
+        assert_eq!(
+            (file.get("mimetype"), file.get("charset")),
+            (Some(&Value::str("text/plain")), Some(&Value::str("us-ascii")))
+        );
+        assert_eq!(
+            (file.get("isreg"), file.get("size")),
+            (Some(&Value::Bool(true)), Some(&Value::Int(1)))
+        );
+        let counts = ["blocks", "block_size", "device_type"]
+            .map(|name| file.get(name).and_then(Value::as_int).unwrap());
         assert!(counts[0] >= 1 && counts[1] >= 512 && counts[2] == 0, "{counts:?}");
         assert_eq!(stat(json!({"path": "/dev/null"})).get("device_type"), Some(&Value::Int(0x103)));
         assert_eq!(stat(json!({"path": "/scratch/suid"})).get("mode"), Some(&Value::str("4755")));
         let link = stat(json!({"path": "/scratch/l"}));
-        assert_eq!((link.get("lnk_target"), link.get("islnk")), (Some(&Value::str("f")), Some(&Value::Bool(true))));
+        assert_eq!(
+            (link.get("lnk_target"), link.get("islnk")),
+            (Some(&Value::str("f")), Some(&Value::Bool(true)))
+        );
         assert!(link.get("lnk_source").unwrap().to_string().ends_with("/f"));
-        assert_eq!(stat(json!({"path": "/scratch/l", "follow": true})).get("isreg"), Some(&Value::Bool(true)));
+        assert_eq!(
+            stat(json!({"path": "/scratch/l", "follow": true})).get("isreg"),
+            Some(&Value::Bool(true))
+        );
         std::os::unix::fs::symlink("own", bench.path("own")).unwrap();
         let mut stat = |args| bench.law(&MODULE, args).0.returns.get("stat").cloned().unwrap();
-        assert!(stat(json!({"path": "/scratch/own"})).get("lnk_source").unwrap().to_string().ends_with("/own"));
+        assert!(
+            stat(json!({"path": "/scratch/own"}))
+                .get("lnk_source")
+                .unwrap()
+                .to_string()
+                .ends_with("/own")
+        );
         assert_eq!(stat(json!({"path": "/scratch/no"})).to_string(), "{'exists': False}");
     }
 }

@@ -96,26 +96,45 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("rsync") {
-        return Err(host.missing_program("rsync", "install rsync where the files come from, and on the other side"));
+        return Err(host.missing_program(
+            "rsync",
+            "install rsync where the files come from, and on the other side",
+        ));
     }
     if args.link_dest.iter().flatten().any(|other| Path::new(&args.dest).starts_with(other)) {
-        let failure = Failure::new("`link_dest` holds `dest`: what is copied would be linked into itself");
+        let failure =
+            Failure::new("`link_dest` holds `dest`: what is copied would be linked into itself");
         return Err(failure.hint("name a folder beside `dest`").into());
     }
     if args.mode == Mode::Push || args.remote.is_none() {
         host.require_unaffected_by_plan(Path::new(&args.src))?;
     }
     let argv = argv(args);
-    let run = |argv: Vec<String>| Command { timeout: Some(Duration::from_secs(24 * 3600)), ..Command::new(argv) };
-    let look = run(argv.iter().take(1).cloned().chain(["--dry-run".to_string()]).chain(argv.iter().skip(1).cloned()).collect());
+    let run = |argv: Vec<String>| Command {
+        timeout: Some(Duration::from_secs(24 * 3600)),
+        ..Command::new(argv)
+    };
+    let look = run(argv
+        .iter()
+        .take(1)
+        .cloned()
+        .chain(["--dry-run".to_string()])
+        .chain(argv.iter().skip(1).cloned())
+        .collect());
     let would = host.query(&look)?;
     if !would.success() {
-        let failure = Failure::new(would.errors().trim().to_string()).with("rc", would.code).with("cmd", look.line());
+        let failure = Failure::new(would.errors().trim().to_string())
+            .with("rc", would.code)
+            .with("cmd", look.line());
         // An earlier task may still provide the directory, rsync or the connection.
         return Err(host.premature(failure.hint("rsync has to be on both sides")));
     }
     let said = would.text();
-    let lines: Vec<&str> = said.lines().filter_map(|line| line.strip_prefix(CHANGE_PREFIX)).filter(|line| tells(line)).collect();
+    let lines: Vec<&str> = said
+        .lines()
+        .filter_map(|line| line.strip_prefix(CHANGE_PREFIX))
+        .filter(|line| tells(line))
+        .collect();
     if args.delete && args.remote.is_none() {
         require_no_mounts(args, &lines, host)?;
     }
@@ -138,21 +157,34 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             let list = Value::list(text.lines().map(Value::str));
             Ok(outcome.with("msg", text).with("stdout_lines", list))
         }
-        None => Ok(outcome.with("msg", shown(&said)).with("stdout_lines", Value::list(lines.iter().map(Value::str)))),
+        None => Ok(outcome
+            .with("msg", shown(&said))
+            .with("stdout_lines", Value::list(lines.iter().map(Value::str)))),
     }
 }
 
-/// Fails if the deletions among rsync's dry-run `lines` would hit a file system mounted beneath the local `dest`.
+/// Fails if the deletions among rsync's dry-run `lines` would hit a file system mounted beneath the
+/// local `dest`.
 fn require_no_mounts(args: &Args, lines: &[&str], host: &mut Host) -> Result<(), ModuleError> {
-    let dest = host.files().followed(&std::path::absolute(&args.dest).unwrap_or_else(|_| args.dest.clone().into()))?;
-    let mounts: Vec<PathBuf> = host.mounts_within(&dest).into_iter().filter(|mount| *mount != dest).collect();
+    let dest = host
+        .files()
+        .followed(&std::path::absolute(&args.dest).unwrap_or_else(|_| args.dest.clone().into()))?;
+    let mounts: Vec<PathBuf> =
+        host.mounts_within(&dest).into_iter().filter(|mount| *mount != dest).collect();
     for line in lines.iter().filter(|line| line.starts_with("*deleting") && !mounts.is_empty()) {
         let gone = PathBuf::from(change(line, &dest.display().to_string()).name);
-        if let Some(mount) = mounts.iter().find(|mount| gone.starts_with(mount) || mount.starts_with(&gone)) {
-            let message = format!("`delete` would remove {}, and something is mounted at {}", gone.display(), mount.display());
-            return Err(
-                host.unless_prevented(Failure::new(message).hint("unmount it first, or leave it out with `rsync_opts: [--exclude=…]`"))
+        if let Some(mount) =
+            mounts.iter().find(|mount| gone.starts_with(mount) || mount.starts_with(&gone))
+        {
+            let message = format!(
+                "`delete` would remove {}, and something is mounted at {}",
+                gone.display(),
+                mount.display()
             );
+            return Err(host.unless_prevented(
+                Failure::new(message)
+                    .hint("unmount it first, or leave it out with `rsync_opts: [--exclude=…]`"),
+            ));
         }
     }
     Ok(())
@@ -200,7 +232,9 @@ fn argv(args: &Args) -> Vec<String> {
     if let Some(shell) = args.shell.as_ref().filter(|_| remote.is_some()) {
         flag(true, &format!("--rsh={shell}"));
     }
-    if let Some(far) = args.rsync_path.as_ref().or(args.far.as_ref()).filter(|_| !there.starts_with("rsync://")) {
+    if let Some(far) =
+        args.rsync_path.as_ref().or(args.far.as_ref()).filter(|_| !there.starts_with("rsync://"))
+    {
         flag(true, &format!("--rsync-path={far}"));
     }
     if args.delete && remote.is_some() {
@@ -232,7 +266,8 @@ fn tells(line: &str) -> bool {
     !(flags.starts_with('.') && flags.chars().skip(2).all(|c| c == '.'))
 }
 
-/// Parses a line of rsync's itemised output, such as `<f+++++++++ a/b`, into a change of a path beneath `dest`.
+/// Parses a line of rsync's itemised output, such as `<f+++++++++ a/b`, into a change of a path
+/// beneath `dest`.
 fn change(line: &str, dest: &str) -> Change {
     let (flags, name) = line.split_once(' ').unwrap_or((line, ""));
     let name = name.trim_start();
@@ -244,7 +279,11 @@ fn change(line: &str, dest: &str) -> Change {
     };
     let below = name.trim_start_matches("./").trim_end_matches('/');
     let alone = dest.rsplit('/').next() == Some(below) && !below.is_empty();
-    let path = if below.is_empty() || alone { dest.to_string() } else { format!("{}/{below}", dest.trim_end_matches('/')) };
+    let path = if below.is_empty() || alone {
+        dest.to_string()
+    } else {
+        format!("{}/{below}", dest.trim_end_matches('/'))
+    };
     if flags.starts_with("*deleting") {
         let kind = if name.ends_with('/') { "directory" } else { "file" };
         return Change::new(Action::Delete, kind, path).field("state", kind, Value::Null);
@@ -266,7 +305,9 @@ fn change(line: &str, dest: &str) -> Change {
     ];
     let mut change = Change::new(Action::Update, kind, path);
     for (letter, name) in names {
-        if flags.chars().skip(2).any(|c| c == letter) && !change.fields.iter().any(|f| f.name == name) {
+        if flags.chars().skip(2).any(|c| c == letter)
+            && !change.fields.iter().any(|f| f.name == name)
+        {
             change = change.field(name, "(other)", "(as the source has it)");
         }
     }
@@ -280,23 +321,33 @@ mod tests {
     use serde_json::json;
 
     fn line(json: serde_json::Value) -> String {
-        argv(&Args::parse("synchronize", Value::from_json(&json).as_map().unwrap()).unwrap()).join(" ")
+        argv(&Args::parse("synchronize", Value::from_json(&json).as_map().unwrap()).unwrap())
+            .join(" ")
     }
 
     #[test]
     fn options_of_rsync() {
         assert_eq!(
-            line(json!({"src": "a/", "dest": "/b", "_remote": "h", "_shell": "ssh -p 2", "_far": "sudo rsync"})),
+            line(
+                json!({"src": "a/", "dest": "/b", "_remote": "h", "_shell": "ssh -p 2", "_far": "sudo rsync"})
+            ),
             "rsync --delay-updates -F --compress --archive --rsh=ssh -p 2 --rsync-path=sudo rsync --out-format=<<CHANGED>>%i %n%L -- a/ h:/b"
         );
         assert_eq!(
-            line(json!({"src": "/a", "dest": "b", "mode": "pull", "_remote": "h", "archive": false, "recursive": true, "delete": true,
-                "compress": false, "delay_updates": false, "rsync_opts": ["--exclude=x y"]})),
+            line(
+                json!({"src": "/a", "dest": "b", "mode": "pull", "_remote": "h", "archive": false, "recursive": true, "delete": true,
+                "compress": false, "delay_updates": false, "rsync_opts": ["--exclude=x y"]})
+            ),
             "rsync -F --delete-after --recursive --one-file-system --remote-option=--no-one-file-system --exclude=x y --out-format=<<CHANGED>>%i %n%L -- h:/a b"
         );
-        assert!(line(json!({"src": "a", "dest": "b", "perms": false, "times": true})).contains("--archive --no-perms --out"));
+        assert!(
+            line(json!({"src": "a", "dest": "b", "perms": false, "times": true}))
+                .contains("--archive --no-perms --out")
+        );
         assert_eq!(
-            line(json!({"src": "a/", "dest": "rsync://b/c", "_remote": "h", "_shell": "ssh", "_far": "sudo rsync"})),
+            line(
+                json!({"src": "a/", "dest": "rsync://b/c", "_remote": "h", "_shell": "ssh", "_far": "sudo rsync"})
+            ),
             "rsync --delay-updates -F --compress --archive --out-format=<<CHANGED>>%i %n%L -- a/ rsync://b/c"
         );
     }
@@ -314,7 +365,10 @@ mod tests {
         assert_eq!(of(".d..t...... ./"), "Update directory /srv/www time");
         assert_eq!(of("*deleting   old/"), "Delete directory /srv/www/old state");
         assert_eq!(of("hf          x"), "Create file /srv/www/x state");
-        assert_eq!([".f          x", ".d..t...... ./", "hf          x"].map(tells), [false, true, true]);
+        assert_eq!(
+            [".f          x", ".d..t...... ./", "hf          x"].map(tells),
+            [false, true, true]
+        );
         assert_eq!(of(">f..t...... www"), "Update file /srv/www time");
     }
 
@@ -329,14 +383,24 @@ mod tests {
         bench.write("to/old", "3");
         let given = json!({"src": "/scratch/from/", "dest": "/scratch/to", "delete": true});
         let (_, changes) = bench.law(&MODULE, given);
-        assert!(changes.iter().any(|c| c.action == Action::Delete && c.name.ends_with("/to/old")), "{changes:?}");
+        assert!(
+            changes.iter().any(|c| c.action == Action::Delete && c.name.ends_with("/to/old")),
+            "{changes:?}"
+        );
         assert_eq!((bench.read("to/sub/b").as_deref(), bench.read("to/old")), (Some("2"), None));
         let linked = json!({"src": "/scratch/from/", "dest": "/scratch/today", "link_dest": [bench.path("to")]});
         bench.law(&MODULE, linked);
-        let inode = |name: &str| std::os::unix::fs::MetadataExt::ino(&std::fs::metadata(bench.path(name)).unwrap());
+        let inode = |name: &str| {
+            std::os::unix::fs::MetadataExt::ino(&std::fs::metadata(bench.path(name)).unwrap())
+        };
         assert_eq!(inode("today/a"), inode("to/a"));
-        let within = json!({"src": "/scratch/from/", "dest": "/scratch/to/x", "link_dest": ["/scratch/to"]});
+        let within =
+            json!({"src": "/scratch/from/", "dest": "/scratch/to/x", "link_dest": ["/scratch/to"]});
         assert!(bench.failure(&MODULE, within).contains("into itself"));
-        assert!(bench.failure(&MODULE, json!({"src": "/scratch/nothing", "dest": "/scratch/to"})).contains("No such file"));
+        assert!(
+            bench
+                .failure(&MODULE, json!({"src": "/scratch/nothing", "dest": "/scratch/to"}))
+                .contains("No such file")
+        );
     }
 }

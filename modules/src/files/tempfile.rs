@@ -60,7 +60,10 @@ mod tests {
         assert_ne!(returned(&first, "path"), returned(&second, "path"));
         assert!(returned(&first, "path").ends_with(".x") && returned(&first, "mode") == "0600");
         let (dir, _) = bench.apply(&MODULE, json!({"path": "/scratch", "state": "directory"}));
-        assert_eq!((returned(&dir, "mode"), returned(&dir, "state")), ("0700".into(), "directory".into()));
+        assert_eq!(
+            (returned(&dir, "mode"), returned(&dir, "state")),
+            ("0700".into(), "directory".into())
+        );
         assert!(bench.failure(&MODULE, json!({"path": "/scratch/no"})).contains("/no"));
         let outside = json!({"path": "/scratch", "prefix": "../x"});
         assert_eq!(bench.failure(&MODULE, outside), "prefix must be a valid file name component");

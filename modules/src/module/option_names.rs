@@ -81,7 +81,19 @@ const NAMES: &[(&str, &[&str])] = &[
     ("systemd_unit", &["name"]),
     ("sysvinit", &["name"]),
     ("timezone", &["name"]),
-    ("ufw", &["from_ip", "from_port", "to_ip", "to_port", "name", "interface", "interface_in", "interface_out"]),
+    (
+        "ufw",
+        &[
+            "from_ip",
+            "from_port",
+            "to_ip",
+            "to_port",
+            "name",
+            "interface",
+            "interface_in",
+            "interface_out",
+        ],
+    ),
     ("user", &["name", "groups"]),
     ("virt", &["name"]),
     ("virt_net", &["name"]),
@@ -91,12 +103,18 @@ const NAMES: &[(&str, &[&str])] = &[
     ("zypper_repository", &["name"]),
 ];
 
-/// Guards against option injection: refuses a value that begins with a dash in a path argument or one that `NAMES` lists.
+/// Guards against option injection: refuses a value that begins with a dash in a path argument or
+/// one that `NAMES` lists.
 ///
 /// # Errors
 /// Such a value is given; the error names the argument.
-pub(crate) fn refuse_options(module: &str, declared: &[Argument], given: &Map) -> Result<(), ArgumentError> {
-    let names = NAMES.iter().find(|(known, _)| *known == module).map_or(&[][..], |(_, names)| names);
+pub(crate) fn refuse_options(
+    module: &str,
+    declared: &[Argument],
+    given: &Map,
+) -> Result<(), ArgumentError> {
+    let names =
+        NAMES.iter().find(|(known, _)| *known == module).map_or(&[][..], |(_, names)| names);
     for argument in declared {
         let is_path = argument.kind == PathBuf::KIND || argument.kind == PathBuf::KIND.listed();
         if !is_path && !names.contains(&argument.name) {
@@ -106,7 +124,9 @@ pub(crate) fn refuse_options(module: &str, declared: &[Argument], given: &Map) -
         if let Some(word) = option_in(value, argument.kind == String::KIND.listed()) {
             return Err(ArgumentError {
                 argument: Some(called.to_owned()),
-                message: format!("`{called}` of `{module}` cannot begin with a dash: `{word}` would be an option for programs"),
+                message: format!(
+                    "`{called}` of `{module}` cannot begin with a dash: `{word}` would be an option for programs"
+                ),
                 hint: is_path.then(|| format!("write `./{word}`")),
                 familiar: None,
             });
@@ -120,7 +140,9 @@ pub(crate) fn refuse_options(module: &str, declared: &[Argument], given: &Map) -
 fn option_in(value: &Value, listed: bool) -> Option<String> {
     let is_option = |word: &&str| word.len() > 1 && word.starts_with('-');
     match value.reveal() {
-        Value::Str(text) if listed => text.split(',').map(str::trim).find(is_option).map(str::to_owned),
+        Value::Str(text) if listed => {
+            text.split(',').map(str::trim).find(is_option).map(str::to_owned)
+        }
         Value::Str(text) => Some(text.as_ref()).filter(is_option).map(str::to_owned),
         Value::List(items) => items.iter().find_map(|item| option_in(item, false)),
         _ => None,
@@ -134,12 +156,16 @@ mod tests {
 
     fn refused(module: &str, args: serde_json::Value) -> Option<String> {
         let module = crate::registry::find(module).unwrap();
-        (module.check)(Value::from_json(&args).as_map().unwrap()).err().and_then(|error| error.argument)
+        (module.check)(Value::from_json(&args).as_map().unwrap())
+            .err()
+            .and_then(|error| error.argument)
     }
 
     #[test]
     fn names_are_no_options() {
-        let git = |name: &str, value: &str| refused("git", json!({"repo": "r", "dest": "/d", name: value}));
+        let git = |name: &str, value: &str| {
+            refused("git", json!({"repo": "r", "dest": "/d", name: value}))
+        };
         for name in ["refspec", "remote", "version", "reference"] {
             assert_eq!(git(name, "--upload-pack=x").as_deref(), Some(name));
         }
@@ -157,9 +183,14 @@ mod tests {
     #[test]
     fn all_of_them_are_there() {
         for (module, names) in NAMES {
-            let declared = (crate::registry::find(module).unwrap_or_else(|| panic!("no {module}")).arguments)();
+            let declared = (crate::registry::find(module)
+                .unwrap_or_else(|| panic!("no {module}"))
+                .arguments)();
             for name in *names {
-                assert!(declared.iter().any(|argument| argument.name == *name), "{module} has no {name}");
+                assert!(
+                    declared.iter().any(|argument| argument.name == *name),
+                    "{module} has no {name}"
+                );
             }
         }
     }

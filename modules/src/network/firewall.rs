@@ -54,7 +54,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Use::Iptables => Some(Backend::Iptables),
     };
     let ports: Vec<String> = openings.iter().map(Opening::to_string).collect();
-    let outcome = Outcome::new().with("ports", ports).with("state", args.state.word()).with("backend", backend.map(Backend::name));
+    let outcome = Outcome::new()
+        .with("ports", ports)
+        .with("state", args.state.word())
+        .with("backend", backend.map(Backend::name));
     let Some(backend) = backend else {
         let told = "no firewall runs on this host; every port is open";
         return Ok(outcome.with("msg", told).warn(told));
@@ -62,14 +65,25 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     // Packets to published ports never reach the rules that this module writes.
     let outcome = match host.published(&openings)? {
         Some(port) if args.state == State::Absent && !host.refuses_for_containers()? => {
-            let failure =
-                Failure::new(format!("{port} cannot be closed in {}: a container publishes it, which goes past that", backend.name()));
+            let failure = Failure::new(format!(
+                "{port} cannot be closed in {}: a container publishes it, which goes past that",
+                backend.name()
+            ));
             return Err(failure.hint(WHO_DECIDES).into());
         }
-        Some(port) => outcome.warn(format!("{} does not decide about {port}: a container publishes it; {WHO_DECIDES}", backend.name())),
+        Some(port) => outcome.warn(format!(
+            "{} does not decide about {port}: a container publishes it; {WHO_DECIDES}",
+            backend.name()
+        )),
         None => outcome,
     };
-    host.firewall().converge(backend, &openings, args.state == State::Present, args.permanent, args.zone.as_deref())?;
+    host.firewall().converge(
+        backend,
+        &openings,
+        args.state == State::Present,
+        args.permanent,
+        args.zone.as_deref(),
+    )?;
     Ok(outcome)
 }
 
@@ -83,7 +97,8 @@ fn openings(args: &Args) -> Result<Vec<Opening>, ModuleError> {
     for port in &args.ports {
         for source in &sources {
             let opening = Opening::parse(port, *source).map_err(|why| {
-                Failure::new(format!("argument `ports` of `firewall`: {why}")).hint("write `22/tcp` or `46656-46658/tcp`")
+                Failure::new(format!("argument `ports` of `firewall`: {why}"))
+                    .hint("write `22/tcp` or `46656-46658/tcp`")
             })?;
             if !openings.contains(&opening) {
                 openings.push(opening);

@@ -86,16 +86,22 @@ struct Item {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let items = items(args)?;
-    let running = host.has_program("firewall-cmd") && host.query(&Command::new(["firewall-cmd", "--state"]))?.success();
+    let running = host.has_program("firewall-cmd")
+        && host.query(&Command::new(["firewall-cmd", "--state"]))?.success();
     if !running && !args.offline {
         return Err(match host.may_still_come(HostObject::Program("firewall-cmd")) {
             Some(why) => ModuleError::Unknown(format!("firewalld ({why})")),
-            None => Failure::new("firewalld does not run on this host").hint("start it first, or give `offline: true`").into(),
+            None => Failure::new("firewalld does not run on this host")
+                .hint("start it first, or give `offline: true`")
+                .into(),
         });
     }
-    let ports: Vec<Opening> = args.port.iter().filter_map(|port| Opening::parse(port, None).ok()).collect();
+    let ports: Vec<Opening> =
+        args.port.iter().filter_map(|port| Opening::parse(port, None).ok()).collect();
     let outcome = match host.published(&ports)? {
-        Some(port) => Outcome::new().warn(format!("firewalld does not decide about {port}: a container publishes it; {WHO_DECIDES}")),
+        Some(port) => Outcome::new().warn(format!(
+            "firewalld does not decide about {port}: a container publishes it; {WHO_DECIDES}"
+        )),
         None => Outcome::new(),
     };
     let program = if running { "firewall-cmd" } else { "firewall-offline-cmd" };
@@ -122,11 +128,15 @@ struct FirewallCli<'a> {
 }
 
 impl FirewallCli<'_> {
-    /// Builds the firewalld command with these arguments, adding `--permanent` and `--zone` as needed.
+    /// Builds the firewalld command with these arguments, adding `--permanent` and `--zone` as
+    /// needed.
     fn command(&self, words: &[String]) -> Command {
         let kept = self.kept.then(|| "--permanent".to_string());
         let zone = self.zone.map(|z| format!("--zone={z}"));
-        let argv = std::iter::once(self.program.to_string()).chain(kept).chain(zone).chain(words.iter().cloned());
+        let argv = std::iter::once(self.program.to_string())
+            .chain(kept)
+            .chain(zone)
+            .chain(words.iter().cloned());
         Command::new(argv)
     }
     /// Returns which configuration the commands act on: `permanent` or `runtime`.
@@ -137,7 +147,12 @@ impl FirewallCli<'_> {
 
 /// Adds the item to the zone or removes it, according to `state`, unless a query shows that nothing
 /// needs to change.
-fn converge_item(args: &Args, own: &FirewallCli<'_>, item: &Item, host: &mut Host) -> Result<(), ModuleError> {
+fn converge_item(
+    args: &Args,
+    own: &FirewallCli<'_>,
+    item: &Item,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     let there = Value::str("enabled");
     let on = matches!(args.state, State::Enabled | State::Present) != item.turned;
     let wanted = if on { there.clone() } else { Value::Null };
@@ -148,25 +163,46 @@ fn converge_item(args: &Args, own: &FirewallCli<'_>, item: &Item, host: &mut Hos
     let look = own.command(&[word("query")]);
     let observe = |host: &mut Host| {
         let mut said = host.query(&look)?;
-        if let Some(zone) = own.zone.filter(|_| said.code == INVALID_ZONE && own.program == "firewall-cmd") {
+        if let Some(zone) =
+            own.zone.filter(|_| said.code == INVALID_ZONE && own.program == "firewall-cmd")
+        {
             host.bring_zone(zone)?;
             said = host.query(&look)?;
         }
         Ok(if said.success() { there.clone() } else { Value::Null })
     };
     let act = |_: &Value| {
-        let timed = (args.timeout > 0 && own.place() == "runtime").then(|| format!("--timeout={}", args.timeout));
+        let timed = (args.timeout > 0 && own.place() == "runtime")
+            .then(|| format!("--timeout={}", args.timeout));
         let verb = if wanted == Value::Null { "remove" } else { "add" };
         vec![own.command(&[vec![word(verb)], timed.into_iter().collect()].concat())]
     };
     let zone = own.zone.unwrap_or("default zone");
-    let name = format!("{zone} {}{}", item.kind, item.value.as_ref().map(|v| format!(" {v}")).unwrap_or_default());
-    host.converge_setting(Setting { kind: "firewalld", name: &name, field: own.place() }, &wanted, observe, act).map(|_| ())
+    let name = format!(
+        "{zone} {}{}",
+        item.kind,
+        item.value.as_ref().map(|v| format!(" {v}")).unwrap_or_default()
+    );
+    host.converge_setting(
+        Setting { kind: "firewalld", name: &name, field: own.place() },
+        &wanted,
+        observe,
+        act,
+    )
+    .map(|_| ())
 }
 
 /// Creates or deletes the zone itself if the task names nothing in it, or sets its `target`.
-fn zone(args: &Args, own: &FirewallCli<'_>, items: &[Item], host: &mut Host) -> Result<(), ModuleError> {
-    let Some(zone) = own.zone.filter(|_| args.target.is_some() || matches!(args.state, State::Present | State::Absent)) else {
+fn zone(
+    args: &Args,
+    own: &FirewallCli<'_>,
+    items: &[Item],
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let Some(zone) = own
+        .zone
+        .filter(|_| args.target.is_some() || matches!(args.state, State::Present | State::Absent))
+    else {
         return Ok(());
     };
     let bare = FirewallCli { zone: None, program: own.program, kept: own.kept };
@@ -180,19 +216,34 @@ fn zone(args: &Args, own: &FirewallCli<'_>, items: &[Item], host: &mut Host) -> 
         };
         let verb = if args.state == State::Present { "new" } else { "delete" };
         let act = |_: &Value| vec![bare.command(&[format!("--{verb}-zone={zone}")])];
-        host.converge_setting(Setting { kind: "firewalld zone", name: zone, field: "state" }, &wanted, observe, act)?;
+        host.converge_setting(
+            Setting { kind: "firewalld zone", name: zone, field: "state" },
+            &wanted,
+            observe,
+            act,
+        )?;
     }
     if let Some(target) = args.target {
-        let wanted = Value::str(if matches!(args.state, State::Present | State::Enabled) { target.word() } else { "default" });
+        let wanted = Value::str(if matches!(args.state, State::Present | State::Enabled) {
+            target.word()
+        } else {
+            "default"
+        });
         let look = own.command(&["--get-target".into()]);
         let observe = |host: &mut Host| Ok(Value::str(host.query(&look)?.text().trim()));
         let act = |_: &Value| vec![own.command(&[format!("--set-target={wanted}")])];
-        host.converge_setting(Setting { kind: "firewalld zone", name: zone, field: "target" }, &wanted, observe, act)?;
+        host.converge_setting(
+            Setting { kind: "firewalld zone", name: zone, field: "target" },
+            &wanted,
+            observe,
+            act,
+        )?;
     }
     Ok(())
 }
 
-/// Returns the zone setting that the task names (service, port, rich rule …), one at most. Fails on invalid combinations of options.
+/// Returns the zone setting that the task names (service, port, rich rule …), one at most. Fails on
+/// invalid combinations of options.
 fn items(args: &Args) -> Result<Vec<Item>, ModuleError> {
     let mut items = Vec::new();
     for (kind, value) in [
@@ -206,34 +257,54 @@ fn items(args: &Args) -> Result<Vec<Item>, ModuleError> {
     ] {
         items.extend(value.iter().map(|v| Item { kind, value: Some(v.clone()), turned: false }));
     }
-    for (kind, given) in [("masquerade", args.masquerade), ("icmp-block-inversion", args.icmp_block_inversion), ("forward", args.forward)] {
+    for (kind, given) in [
+        ("masquerade", args.masquerade),
+        ("icmp-block-inversion", args.icmp_block_inversion),
+        ("forward", args.forward),
+    ] {
         items.extend(given.map(|on| Item { kind, value: None, turned: !on }));
     }
     for forward in args.port_forward.iter().flatten() {
         let of = |key: &str| forward.get(key).map(Value::to_string).filter(|v| !v.is_empty());
-        let (Some(port), Some(proto), Some(toport)) = (of("port"), of("proto"), of("toport")) else {
+        let (Some(port), Some(proto), Some(toport)) = (of("port"), of("proto"), of("toport"))
+        else {
             return Err(ModuleError::failed("port_forward needs `port`, `proto` and `toport`"));
         };
         let to = of("toaddr").map(|a| format!(":toaddr={a}")).unwrap_or_default();
-        items.push(Item { kind: "forward-port", value: Some(format!("port={port}:proto={proto}:toport={toport}{to}")), turned: false });
+        items.push(Item {
+            kind: "forward-port",
+            value: Some(format!("port={port}:proto={proto}:toport={toport}{to}")),
+            turned: false,
+        });
     }
     if items.len() > 1 {
         return Err(Failure::new("can only operate on port, service, rich_rule, masquerade, icmp_block, icmp_block_inversion, interface, source or forward at once").into());
     }
     if let Some(port) = args.port.as_ref().filter(|p| !p.contains('/')) {
-        return Err(Failure::new("improper port format (missing protocol?)").hint(format!("write `{port}/tcp`")).into());
+        return Err(Failure::new("improper port format (missing protocol?)")
+            .hint(format!("write `{port}/tcp`"))
+            .into());
     }
     if items.is_empty() && args.zone.is_none() {
         return Err(ModuleError::failed("nothing is named that a zone could have"));
     }
     if matches!(args.state, State::Present | State::Absent) && !items.is_empty() {
-        return Err(ModuleError::failed("absent and present state can only be used in zone level operations"));
+        return Err(ModuleError::failed(
+            "absent and present state can only be used in zone level operations",
+        ));
     }
     if matches!(args.state, State::Present | State::Absent) && !args.permanent && !args.offline {
-        return Err(Failure::new("zones are made and removed in firewalld's files only").hint("set `permanent: true`").into());
+        return Err(Failure::new("zones are made and removed in firewalld's files only")
+            .hint("set `permanent: true`")
+            .into());
     }
-    if matches!(args.state, State::Enabled | State::Disabled) && items.is_empty() && args.target.is_none() {
-        return Err(ModuleError::failed("zone operations need `state: present` or `state: absent`"));
+    if matches!(args.state, State::Enabled | State::Disabled)
+        && items.is_empty()
+        && args.target.is_none()
+    {
+        return Err(ModuleError::failed(
+            "zone operations need `state: present` or `state: absent`",
+        ));
     }
     Ok(items)
 }
@@ -260,22 +331,36 @@ mod tests {
             ),
         ] {
             let found = items(&args(given)).unwrap();
-            assert_eq!(format!("{} {}", found[0].kind, found[0].value.clone().unwrap_or_default()), expected);
+            assert_eq!(
+                format!("{} {}", found[0].kind, found[0].value.clone().unwrap_or_default()),
+                expected
+            );
         }
         let words = FirewallCli { program: "firewall-cmd", kept: true, zone: Some("dmz") };
-        assert_eq!(words.command(&["--query-port=1/tcp".into()]).line(), "firewall-cmd --permanent --zone=dmz --query-port=1/tcp");
+        assert_eq!(
+            words.command(&["--query-port=1/tcp".into()]).line(),
+            "firewall-cmd --permanent --zone=dmz --query-port=1/tcp"
+        );
     }
 
     #[test]
     fn refuses_as_documented() {
         for (given, message) in [
             (json!({"port": "80", "state": "enabled"}), "improper port format (missing protocol?)"),
-            (json!({"port": "80/tcp", "state": "present"}), "absent and present state can only be used in zone level operations"),
+            (
+                json!({"port": "80/tcp", "state": "present"}),
+                "absent and present state can only be used in zone level operations",
+            ),
         ] {
             let Err(ModuleError::Failed(failure)) = items(&args(given)) else { panic!("accepted") };
             assert_eq!(failure.message, message);
         }
-        assert!(items(&args(json!({"zone": "x", "target": "DROP", "state": "enabled", "permanent": true}))).is_ok());
+        assert!(
+            items(&args(
+                json!({"zone": "x", "target": "DROP", "state": "enabled", "permanent": true})
+            ))
+            .is_ok()
+        );
     }
 
     /// A fake firewalld CLI. Files record whether firewalld is running and whether a port is open.
@@ -302,7 +387,10 @@ esac
         assert_eq!(bench.failure(&MODULE, args.clone()), "firewalld does not run on this host");
         args["offline"] = json!(true);
         bench.apply(&MODULE, args);
-        bench.apply(&MODULE, json!({"masquerade": false, "state": "enabled", "permanent": true, "offline": true}));
+        bench.apply(
+            &MODULE,
+            json!({"masquerade": false, "state": "enabled", "permanent": true, "offline": true}),
+        );
         let said = "firewall-cmd --add-port=80/tcp --timeout=60\nfirewall-offline-cmd --add-port=80/tcp\nfirewall-offline-cmd --remove-masquerade\n";
         assert_eq!(bench.read("said").as_deref(), Some(said));
     }

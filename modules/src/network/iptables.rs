@@ -143,7 +143,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         match (&args.chain, args.flush, args.policy) {
             (_, true, _) => flush(args, program, host)?,
             (Some(chain), _, Some(policy)) => set_policy(args, program, chain, policy, host)?,
-            (Some(chain), _, None) if rule.is_empty() && args.chain_management => converge_chain(args, program, chain, host)?,
+            (Some(chain), _, None) if rule.is_empty() && args.chain_management => {
+                converge_chain(args, program, chain, host)?
+            }
             (Some(chain), _, None) => {
                 if args.chain_management && args.state == State::Present {
                     converge_chain(args, program, chain, host)?;
@@ -177,19 +179,26 @@ fn validate_args(args: &Args) -> Result<(), ModuleError> {
     }
     let logs = args.jump.as_deref().is_some_and(|j| j.eq_ignore_ascii_case("LOG"));
     if (args.log_prefix.is_some() || args.log_level.is_some()) && args.jump.is_some() && !logs {
-        return Err(ModuleError::failed("Logging options can only be used with the LOG jump target."));
+        return Err(ModuleError::failed(
+            "Logging options can only be used with the LOG jump target.",
+        ));
     }
     if let Some(flags) = args.tcp_flags.as_ref().filter(|flags| !flags.is_empty()) {
         // Without both, the rule would match every TCP packet.
         if listed(flags, "flags").is_empty() || !flags.contains_key("flags_set") {
-            let failure = Failure::new("`tcp_flags` needs `flags`, which are looked at, and `flags_set`, which of them are set");
+            let failure = Failure::new(
+                "`tcp_flags` needs `flags`, which are looked at, and `flags_set`, which of them are set",
+            );
             return Err(failure.hint("write `NONE` where none is to be set").into());
         }
     }
     let ports = args.destination_ports.as_ref().is_some_and(|p| !p.is_empty());
-    let known = matches!(args.protocol.as_deref(), Some("tcp" | "udp" | "udplite" | "dccp" | "sctp"));
+    let known =
+        matches!(args.protocol.as_deref(), Some("tcp" | "udp" | "udplite" | "dccp" | "sctp"));
     if ports && !known {
-        return Err(ModuleError::failed("destination_ports requires protocol to be one of: tcp, udp, udplite, dccp, sctp"));
+        return Err(ModuleError::failed(
+            "destination_ports requires protocol to be one of: tcp, udp, udplite, dccp, sctp",
+        ));
     }
     Ok(())
 }
@@ -202,8 +211,15 @@ fn command(args: &Args, program: &str, words: &[&str], rule: &[String]) -> Comma
     Command::new(argv)
 }
 
-/// Appends or inserts the rule unless `iptables -C` finds it; for `state: absent`, deletes every copy of it.
-fn converge_rule(args: &Args, program: &str, chain: &str, rule: &[String], host: &mut Host) -> Result<(), ModuleError> {
+/// Appends or inserts the rule unless `iptables -C` finds it; for `state: absent`, deletes every
+/// copy of it.
+fn converge_rule(
+    args: &Args,
+    program: &str,
+    chain: &str,
+    rule: &[String],
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     let there = Value::str("present");
     let wanted = if args.state == State::Present { there.clone() } else { Value::Null };
     let name = format!("{program} -t {} {chain} {}", args.table.word(), rule.join(" "));
@@ -211,7 +227,9 @@ fn converge_rule(args: &Args, program: &str, chain: &str, rule: &[String], host:
     let observe = |host: &mut Host| {
         let said = host.query(&look)?;
         if is_invalid_rule(&said) {
-            return said.require(&format!("cannot set the state of the rule {name}: `iptables`")).map(|_| Value::Null);
+            return said
+                .require(&format!("cannot set the state of the rule {name}: `iptables`"))
+                .map(|_| Value::Null);
         }
         Ok(if said.success() { there.clone() } else { Value::Null })
     };
@@ -219,16 +237,25 @@ fn converge_rule(args: &Args, program: &str, chain: &str, rule: &[String], host:
         if args.state == State::Absent {
             // The rule may exist several times, and each call deletes one copy.
             let delete = command(args, program, &["-D", chain], rule);
-            let all = ["sh", "-c", "\"$@\" || exit; while \"$@\" 2>/dev/null; do :; done", "sh"].map(str::to_owned);
+            let all = ["sh", "-c", "\"$@\" || exit; while \"$@\" 2>/dev/null; do :; done", "sh"]
+                .map(str::to_owned);
             return vec![Command::new(all.into_iter().chain(delete.argv))];
         }
         let words: Vec<&str> = match args.action {
             Where::Append => vec!["-A", chain],
-            Where::Insert => std::iter::once("-I").chain([chain]).chain(args.rule_num.as_deref()).collect(),
+            Where::Insert => {
+                std::iter::once("-I").chain([chain]).chain(args.rule_num.as_deref()).collect()
+            }
         };
         vec![command(args, program, &words, rule)]
     };
-    host.converge_setting(Setting { kind: "rule", name: &name, field: "state" }, &wanted, observe, act).map(|_| ())
+    host.converge_setting(
+        Setting { kind: "rule", name: &name, field: "state" },
+        &wanted,
+        observe,
+        act,
+    )
+    .map(|_| ())
 }
 
 /// Returns true if iptables rejected the rule as invalid (exit code 2), rather than because of a
@@ -242,7 +269,11 @@ fn is_invalid_rule(said: &Output) -> bool {
 /// rule, so that it matches every packet.
 fn empty_match_options(args: &Args, rule: &[String]) -> Vec<&'static str> {
     let narrows = |word: &&String| {
-        word.starts_with('-') && !matches!(word.as_str(), "-p" | "-j" | "-g" | "-m" | "--comment" | "--reject-with" | "-c")
+        word.starts_with('-')
+            && !matches!(
+                word.as_str(),
+                "-p" | "-j" | "-g" | "-m" | "--comment" | "--reject-with" | "-c"
+            )
     };
     if args.state == State::Absent || rule.iter().any(|word| narrows(&word)) {
         return Vec::new();
@@ -263,26 +294,60 @@ fn protocol_suffix(args: &Args) -> String {
 }
 
 /// Creates or deletes the chain itself, according to `state`.
-fn converge_chain(args: &Args, program: &str, chain: &str, host: &mut Host) -> Result<(), ModuleError> {
+fn converge_chain(
+    args: &Args,
+    program: &str,
+    chain: &str,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     let there = Value::str("present");
     let wanted = if args.state == State::Present { there.clone() } else { Value::Null };
     let name = format!("{program} -t {} {chain}", args.table.word());
     let look = command(args, program, &["-S", chain], &[]);
-    let observe = |host: &mut Host| Ok(if host.query(&look)?.success() { there.clone() } else { Value::Null });
-    let act = |_: &Value| vec![command(args, program, &[if args.state == State::Present { "-N" } else { "-X" }, chain], &[])];
-    host.converge_setting(Setting { kind: "chain", name: &name, field: "state" }, &wanted, observe, act).map(|_| ())
+    let observe = |host: &mut Host| {
+        Ok(if host.query(&look)?.success() { there.clone() } else { Value::Null })
+    };
+    let act = |_: &Value| {
+        vec![command(
+            args,
+            program,
+            &[if args.state == State::Present { "-N" } else { "-X" }, chain],
+            &[],
+        )]
+    };
+    host.converge_setting(
+        Setting { kind: "chain", name: &name, field: "state" },
+        &wanted,
+        observe,
+        act,
+    )
+    .map(|_| ())
 }
 
-fn set_policy(args: &Args, program: &str, chain: &str, policy: Policy, host: &mut Host) -> Result<(), ModuleError> {
+fn set_policy(
+    args: &Args,
+    program: &str,
+    chain: &str,
+    policy: Policy,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     let name = format!("{program} -t {} {chain}", args.table.word());
     let look = command(args, program, &["-S", chain], &[]);
     let observe = |host: &mut Host| {
         let said = host.query(&look)?.require("cannot read the policy")?.text();
-        let line = said.lines().find_map(|l| l.strip_prefix(&format!("-P {chain} ")).map(|p| Value::str(p.trim())));
+        let line = said
+            .lines()
+            .find_map(|l| l.strip_prefix(&format!("-P {chain} ")).map(|p| Value::str(p.trim())));
         Ok(line.unwrap_or(Value::Null))
     };
     let act = |_: &Value| vec![command(args, program, &["-P", chain, policy.word()], &[])];
-    host.converge_setting(Setting { kind: "chain", name: &name, field: "policy" }, &Value::str(policy.word()), observe, act).map(|_| ())
+    host.converge_setting(
+        Setting { kind: "chain", name: &name, field: "policy" },
+        &Value::str(policy.word()),
+        observe,
+        act,
+    )
+    .map(|_| ())
 }
 
 fn flush(args: &Args, program: &str, host: &mut Host) -> Result<(), ModuleError> {
@@ -291,16 +356,30 @@ fn flush(args: &Args, program: &str, host: &mut Host) -> Result<(), ModuleError>
     let look = command(args, program, &[&["-S"], of.as_slice()].concat(), &[]);
     let observe = |host: &mut Host| {
         let said = host.query(&look)?.text();
-        Ok(Value::from(said.lines().filter(|l| l.starts_with("-A")).map(str::to_string).collect::<Vec<_>>()))
+        Ok(Value::from(
+            said.lines().filter(|l| l.starts_with("-A")).map(str::to_string).collect::<Vec<_>>(),
+        ))
     };
     let act = |_: &Value| vec![command(args, program, &[&["-F"], of.as_slice()].concat(), &[])];
     let none = Value::from(Vec::<String>::new());
-    host.converge_setting(Setting { kind: "chain", name: name.trim(), field: "rules" }, &none, observe, act).map(|_| ())
+    host.converge_setting(
+        Setting { kind: "chain", name: name.trim(), field: "rules" },
+        &none,
+        observe,
+        act,
+    )
+    .map(|_| ())
 }
 
 /// Returns the list `name` of the `tcp_flags` argument as strings; empty if it is missing.
 fn listed(flags: &Map, name: &str) -> Vec<String> {
-    flags.get(name).and_then(Value::as_list).unwrap_or_default().iter().map(ToString::to_string).collect()
+    flags
+        .get(name)
+        .and_then(Value::as_list)
+        .unwrap_or_default()
+        .iter()
+        .map(ToString::to_string)
+        .collect()
 }
 
 /// Returns the rule's command-line arguments, in the order in which iptables lists them.
@@ -314,7 +393,11 @@ fn rule(args: &Args) -> Vec<String> {
     }
     if let Some(flags) = args.tcp_flags.as_ref().filter(|flags| !flags.is_empty()) {
         let [looked_at, set] = ["flags", "flags_set"].map(|name| listed(flags, name).join(","));
-        rule.words.extend(["--tcp-flags".into(), looked_at, if set.is_empty() { "NONE".into() } else { set }]);
+        rule.words.extend([
+            "--tcp-flags".into(),
+            looked_at,
+            if set.is_empty() { "NONE".into() } else { set },
+        ]);
     }
     if args.jump.is_none() && args.reject_with.is_some() {
         rule.option("-j", Some(&"REJECT".to_string()));
@@ -323,7 +406,12 @@ fn rule(args: &Args) -> Vec<String> {
         rule.option("-j", Some(&"LOG".to_string()));
     }
     rule.option("-j", args.jump.as_ref());
-    rule.option("--gateway", args.gateway.as_ref().filter(|_| args.jump.as_deref().is_some_and(|j| j.eq_ignore_ascii_case("TEE"))));
+    rule.option(
+        "--gateway",
+        args.gateway
+            .as_ref()
+            .filter(|_| args.jump.as_deref().is_some_and(|j| j.eq_ignore_ascii_case("TEE"))),
+    );
     rule.option("--log-prefix", args.log_prefix.as_ref());
     rule.option("--log-level", args.log_level.as_ref());
     rule.option("--to-destination", args.to_destination.as_ref());
@@ -349,7 +437,11 @@ fn rule(args: &Args) -> Vec<String> {
     rule.range("--dst-range", args.dst_range.as_ref());
     if let Some(set) = &args.match_set {
         rule.matches("set");
-        rule.words.extend(["--match-set".into(), set.clone(), args.match_set_flags.clone().unwrap_or_else(|| "src".into())]);
+        rule.words.extend([
+            "--match-set".into(),
+            set.clone(),
+            args.match_set_flags.clone().unwrap_or_else(|| "src".into()),
+        ]);
     }
     if args.limit.is_some() || args.limit_burst.is_some() {
         rule.matches("limit");
@@ -378,11 +470,14 @@ struct Rule {
 }
 
 impl Rule {
-    /// Appends `flag value` if there is a value. For a short flag, a leading `!` in the value negates it.
+    /// Appends `flag value` if there is a value. For a short flag, a leading `!` in the value
+    /// negates it.
     fn option(&mut self, flag: &str, value: Option<&String>) {
         if let Some(value) = value {
             match value.strip_prefix('!') {
-                Some(rest) if flag.len() == 2 => self.words.extend(["!".into(), flag.into(), rest.trim().to_string()]),
+                Some(rest) if flag.len() == 2 => {
+                    self.words.extend(["!".into(), flag.into(), rest.trim().to_string()])
+                }
                 _ => self.words.extend([flag.to_string(), value.clone()]),
             }
         }
@@ -401,12 +496,14 @@ impl Rule {
             self.words.extend(["-m".to_string(), name.to_string()]);
         }
     }
-    /// Appends the match extension `name` and `flag` with the comma-joined values, if there are any. Uses `--state` instead of conntrack if
-    /// the rule has `-m state`.
+    /// Appends the match extension `name` and `flag` with the comma-joined values, if there are
+    /// any. Uses `--state` instead of conntrack if the rule has `-m state`.
     fn several(&mut self, flag: &str, name: &str, values: Option<&Vec<String>>) {
         if let Some(values) = values.filter(|v| !v.is_empty()) {
             // The older `state` extension is equivalent to `conntrack`.
-            if !(name == "conntrack" && self.words.windows(2).any(|w| w[0] == "-m" && w[1] == "state")) {
+            if !(name == "conntrack"
+                && self.words.windows(2).any(|w| w[0] == "-m" && w[1] == "state"))
+            {
                 self.matches(name);
                 self.words.extend([flag.to_string(), values.join(",")]);
             } else {
@@ -449,13 +546,19 @@ mod tests {
                 json!({"chain": "OUTPUT", "in_interface": "!lo", "uid_owner": "!root", "syn": "negate"}),
                 "! -i lo ! --syn -m owner ! --uid-owner root",
             ),
-            (json!({"chain": "INPUT", "reject_with": "tcp-reset", "protocol": "tcp"}), "-p tcp -j REJECT --reject-with tcp-reset"),
+            (
+                json!({"chain": "INPUT", "reject_with": "tcp-reset", "protocol": "tcp"}),
+                "-p tcp -j REJECT --reject-with tcp-reset",
+            ),
             (json!({"chain": "INPUT", "source": "!10.0.0.0/8"}), "! -s 10.0.0.0/8"),
             (
                 json!({"chain": "INPUT", "protocol": "tcp", "tcp_flags": {"flags": "ALL", "flags_set": ["ACK", "RST"]}, "jump": "DROP"}),
                 "-p tcp --tcp-flags ALL ACK,RST -j DROP",
             ),
-            (json!({"chain": "INPUT", "tcp_flags": {"flags": "SYN,ACK", "flags_set": []}}), "--tcp-flags SYN,ACK NONE"),
+            (
+                json!({"chain": "INPUT", "tcp_flags": {"flags": "SYN,ACK", "flags_set": []}}),
+                "--tcp-flags SYN,ACK NONE",
+            ),
             (json!({"chain": "INPUT", "tcp_flags": {}, "jump": "DROP"}), "-j DROP"),
         ] {
             let args = Args::parse("iptables", Value::from_json(&given).as_map().unwrap()).unwrap();
@@ -466,9 +569,15 @@ mod tests {
     #[test]
     fn tells_which_rules_are_for_every_packet() {
         for (given, told) in [
-            (json!({"chain": "INPUT", "protocol": "tcp", "destination_ports": [], "jump": "ACCEPT"}), "destination_ports"),
+            (
+                json!({"chain": "INPUT", "protocol": "tcp", "destination_ports": [], "jump": "ACCEPT"}),
+                "destination_ports",
+            ),
             (json!({"chain": "INPUT", "ctstate": [], "jump": "DROP", "comment": "x"}), "ctstate"),
-            (json!({"chain": "INPUT", "protocol": "tcp", "tcp_flags": {}, "jump": "DROP"}), "tcp_flags"),
+            (
+                json!({"chain": "INPUT", "protocol": "tcp", "tcp_flags": {}, "jump": "DROP"}),
+                "tcp_flags",
+            ),
             (json!({"chain": "INPUT", "ctstate": [], "source": "192.0.2.1", "jump": "DROP"}), ""),
             (json!({"chain": "INPUT", "ctstate": [], "jump": "DROP", "state": "absent"}), ""),
             (json!({"chain": "INPUT", "jump": "DROP"}), ""),
@@ -484,10 +593,17 @@ mod tests {
             ("iptables v1.8.9 (nf_tables): host/network `' not found", true),
             ("iptables v1.8.9 (nf_tables): invalid port/service `x' specified", true),
             ("iptables v1.8.9 (nf_tables): Set shop doesn't exist.", false),
-            ("iptables v1.8.9 (nf_tables): Couldn't load match `nosuch':No such file or directory", false),
+            (
+                "iptables v1.8.9 (nf_tables): Couldn't load match `nosuch':No such file or directory",
+                false,
+            ),
             ("iptables v1.8.7 (nf_tables): Chain 'SHOP' does not exist", false),
         ] {
-            assert_eq!(is_invalid_rule(&Output { code: 2, stderr: words.into(), ..Output::default() }), is, "{words}");
+            assert_eq!(
+                is_invalid_rule(&Output { code: 2, stderr: words.into(), ..Output::default() }),
+                is,
+                "{words}"
+            );
         }
         assert!(!is_invalid_rule(&Output {
             code: 1,
@@ -499,9 +615,17 @@ mod tests {
     #[test]
     fn refuses_what_cannot_be() {
         let mut bench = crate::tests::bench::Bench::new();
-        assert_eq!(bench.failure(&MODULE, json!({"jump": "DROP"})), "Either chain or flush parameter must be specified.");
-        for flags in [json!({"flags": "ALL"}), json!({"flags_set": "SYN"}), json!({"flags": [], "flags_set": "SYN"})] {
-            let said = bench.failure(&MODULE, json!({"chain": "INPUT", "tcp_flags": flags, "jump": "DROP"}));
+        assert_eq!(
+            bench.failure(&MODULE, json!({"jump": "DROP"})),
+            "Either chain or flush parameter must be specified."
+        );
+        for flags in [
+            json!({"flags": "ALL"}),
+            json!({"flags_set": "SYN"}),
+            json!({"flags": [], "flags_set": "SYN"}),
+        ] {
+            let said = bench
+                .failure(&MODULE, json!({"chain": "INPUT", "tcp_flags": flags, "jump": "DROP"}));
             assert!(said.starts_with("`tcp_flags` needs `flags`"), "{said}");
         }
     }

@@ -73,23 +73,39 @@ impl<'a> HostKeyEntry<'a> {
     /// Returns true if the entry lists this exact hostname or its hash. Patterns are compared
     /// literally.
     fn is_of(&self, name: &str) -> bool {
-        let Some((salt, hash)) = self.hosts.strip_prefix("|1|").and_then(|rest| rest.split_once('|')) else {
+        let Some((salt, hash)) =
+            self.hosts.strip_prefix("|1|").and_then(|rest| rest.split_once('|'))
+        else {
             return self.hosts.split(',').any(|host| host.eq_ignore_ascii_case(name));
         };
-        STANDARD.decode(salt).is_ok_and(|salt| STANDARD.encode(digest::hmac_sha1(&salt, name.as_bytes())) == hash)
+        STANDARD
+            .decode(salt)
+            .is_ok_and(|salt| STANDARD.encode(digest::hmac_sha1(&salt, name.as_bytes())) == hash)
     }
 
     /// Returns `line`, from which this entry was parsed, with its host field replaced by `names`.
     fn renamed(&self, line: &str, names: &str) -> String {
-        let marker = self.marker.and_then(|marker| Some(line.find(marker)? + marker.len())).unwrap_or_default();
+        let marker = self
+            .marker
+            .and_then(|marker| Some(line.find(marker)? + marker.len()))
+            .unwrap_or_default();
         let (before, rest) = line.split_at(marker);
         format!("{before}{}", rest.replacen(self.hosts, names, 1))
     }
 
-    /// Returns the entry's host field without `name`; empty if it is hashed or only negated patterns remain.
+    /// Returns the entry's host field without `name`; empty if it is hashed or only negated
+    /// patterns remain.
     fn others(&self, name: &str) -> String {
-        let others: Vec<&str> = self.hosts.split(',').filter(|host| !self.is_hashed() && !host.eq_ignore_ascii_case(name)).collect();
-        if others.iter().all(|host| host.starts_with('!')) { String::new() } else { others.join(",") }
+        let others: Vec<&str> = self
+            .hosts
+            .split(',')
+            .filter(|host| !self.is_hashed() && !host.eq_ignore_ascii_case(name))
+            .collect();
+        if others.iter().all(|host| host.starts_with('!')) {
+            String::new()
+        } else {
+            others.join(",")
+        }
     }
 }
 
@@ -102,13 +118,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     lines::word(&name)?;
     // `ssh-keyscan` prints a line for each type of key, and comments.
     let given = args.key.as_deref().unwrap_or_default().lines().map(str::trim);
-    let given: Vec<&str> = given.filter(|line| !line.is_empty() && !line.starts_with('#')).collect();
+    let given: Vec<&str> =
+        given.filter(|line| !line.is_empty() && !line.starts_with('#')).collect();
     if given.is_empty() && args.state == State::Present {
-        return Err(Failure::new("No key specified when adding a host").hint("give the host's line as `key`").into());
+        return Err(Failure::new("No key specified when adding a host")
+            .hint("give the host's line as `key`")
+            .into());
     }
     let entry = |line: &&'_ str| {
         let message = "Host parameter does not match hashed host field in supplied key";
-        let failure = || Failure::new(message).with("rc", 1).hint(format!("`key` is a line that begins with `{name}`"));
+        let failure = || {
+            Failure::new(message)
+                .with("rc", 1)
+                .hint(format!("`key` is a line that begins with `{name}`"))
+        };
         HostKeyEntry::parse(line).filter(|entry| entry.is_of(&name)).map(|_| ()).ok_or_else(failure)
     };
     given.iter().try_for_each(entry)?;
@@ -120,11 +143,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     for line in &given {
         converge_key(args, &name, line, &mut lines)?;
     }
-    for entry in given.iter().filter_map(|line| HostKeyEntry::parse(line)).filter(|_| args.state == State::Present) {
+    for entry in given
+        .iter()
+        .filter_map(|line| HostKeyEntry::parse(line))
+        .filter(|_| args.state == State::Present)
+    {
         // The existing line may list other hostnames too, or may have held another key of this
         // type.
         let is_slot = |line: &&str| {
-            HostKeyEntry::parse(line).is_some_and(|there| there.is_of(&name) && (there.marker, there.kind) == (entry.marker, entry.kind))
+            HostKeyEntry::parse(line).is_some_and(|there| {
+                there.is_of(&name) && (there.marker, there.kind) == (entry.marker, entry.kind)
+            })
         };
         let before = before.as_deref().unwrap_or_default();
         let replaced = before.lines().find(is_slot).filter(|_| entry.marker.is_none());
@@ -135,7 +164,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let after = lines.whole();
     if before.as_deref().unwrap_or_default() != after {
         let content = Content::of(lines.bytes());
-        host.files().converge(&args.path, &Desired { entry: Some(Entry::File(content)), follow: true, ..Desired::default() })?;
+        host.files().converge(
+            &args.path,
+            &Desired { entry: Some(Entry::File(content)), follow: true, ..Desired::default() },
+        )?;
     }
     let shown = args.path.display().to_string();
     let header = |suffix: &str| Value::str(format!("{shown}{suffix}"));
@@ -155,13 +187,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     host.describe(&args.path, outcome)
 }
 
-/// Adds one key line of the host, replacing an outdated key of the same type, or removes it for `state: absent`.
+/// Adds one key line of the host, replacing an outdated key of the same type, or removes it for
+/// `state: absent`.
 fn converge_key(args: &Args, name: &str, line: &str, lines: &mut Lines) -> Result<(), ModuleError> {
     let Some(entry) = HostKeyEntry::parse(line) else { return Ok(()) };
     // A host has one key of each type, but may have several certificate authorities and revoked
     // keys.
     let same_place = |there: &HostKeyEntry<'_>| {
-        (there.marker, there.kind) == (entry.marker, entry.kind) && (there.marker.is_none() || there.key == entry.key)
+        (there.marker, there.kind) == (entry.marker, entry.kind)
+            && (there.marker.is_none() || there.key == entry.key)
     };
     let same = |there: &HostKeyEntry<'_>| same_place(there) && there.key == entry.key;
     if args.state == State::Absent {
@@ -178,7 +212,11 @@ fn converge_key(args: &Args, name: &str, line: &str, lines: &mut Lines) -> Resul
 
 /// Removes the host from each of its lines for which `goes` returns true. A line that also lists
 /// other hosts is kept for them.
-fn remove_host(lines: &mut Lines, name: &str, mut goes: impl FnMut(&HostKeyEntry<'_>) -> bool) -> Result<(), ModuleError> {
+fn remove_host(
+    lines: &mut Lines,
+    name: &str,
+    mut goes: impl FnMut(&HostKeyEntry<'_>) -> bool,
+) -> Result<(), ModuleError> {
     let mut at = 0;
     while let Some(line) = lines.text(at) {
         let there = HostKeyEntry::parse(line).filter(|there| there.is_of(name) && goes(there));
@@ -216,11 +254,26 @@ mod tests {
     fn only_the_name_leaves_any_line() {
         let mut chance = Chance(4);
         for _ in 0..5000 {
-            let text = chance.text(&["@x", " ", "a", ",", "!", "b", "|1|", "|", "ssh-rsa", "\n", "#", "*", "\u{e9}", "\t", "\r\n"], 14);
+            let text = chance.text(
+                &[
+                    "@x", " ", "a", ",", "!", "b", "|1|", "|", "ssh-rsa", "\n", "#", "*", "\u{e9}",
+                    "\t", "\r\n",
+                ],
+                14,
+            );
             let mut lines = Lines::read(&text);
             remove_host(&mut lines, "a", |_| true).unwrap();
-            assert!(!lines.texts().any(|line| HostKeyEntry::parse(line).is_some_and(|there| there.is_of("a"))), "{text:?}");
-            let others = |text: &str| text.lines().filter(|line| HostKeyEntry::parse(line).is_none_or(|there| !there.is_of("a"))).count();
+            assert!(
+                !lines
+                    .texts()
+                    .any(|line| HostKeyEntry::parse(line).is_some_and(|there| there.is_of("a"))),
+                "{text:?}"
+            );
+            let others = |text: &str| {
+                text.lines()
+                    .filter(|line| HostKeyEntry::parse(line).is_none_or(|there| !there.is_of("a")))
+                    .count()
+            };
             assert!(others(&lines.whole()) >= others(&text), "{text:?}");
         }
     }
@@ -229,14 +282,26 @@ mod tests {
     fn who_shares_a_line_keeps_it() {
         let shared = "@cert-authority a,b ssh-rsa CCCC x\nb,a,c ssh-rsa AAAA b,a\r\n";
         for (args, after) in [
-            (json!({"key": "a ssh-rsa BBBB"}), "@cert-authority a,b ssh-rsa CCCC x\nb,c ssh-rsa AAAA b,a\r\na ssh-rsa BBBB\n"),
+            (
+                json!({"key": "a ssh-rsa BBBB"}),
+                "@cert-authority a,b ssh-rsa CCCC x\nb,c ssh-rsa AAAA b,a\r\na ssh-rsa BBBB\n",
+            ),
             (json!({"key": "a ssh-rsa AAAA"}), shared),
-            (json!({"key": "a ssh-rsa AAAA", "state": "absent"}), "@cert-authority a,b ssh-rsa CCCC x\nb,c ssh-rsa AAAA b,a\r\n"),
-            (json!({"state": "absent"}), "@cert-authority b ssh-rsa CCCC x\nb,c ssh-rsa AAAA b,a\r\n"),
+            (
+                json!({"key": "a ssh-rsa AAAA", "state": "absent"}),
+                "@cert-authority a,b ssh-rsa CCCC x\nb,c ssh-rsa AAAA b,a\r\n",
+            ),
+            (
+                json!({"state": "absent"}),
+                "@cert-authority b ssh-rsa CCCC x\nb,c ssh-rsa AAAA b,a\r\n",
+            ),
         ] {
             let mut bench = Bench::new();
             bench.write("kh", shared);
-            bench.law(&MODULE, crate::tests::bench::merged(json!({"path": "/scratch/kh", "name": "a"}), &args));
+            bench.law(
+                &MODULE,
+                crate::tests::bench::merged(json!({"path": "/scratch/kh", "name": "a"}), &args),
+            );
             assert_eq!(bench.read("kh").as_deref(), Some(after), "{args}");
         }
     }
@@ -247,7 +312,8 @@ mod tests {
         let key = "# a:22 SSH-2.0\na ssh-rsa AAAA\na ssh-ed25519 BBBB\n";
         bench.law(&MODULE, json!({"path": "/scratch/kh", "name": "a", "key": key}));
         assert_eq!(bench.read("kh").as_deref(), Some("a ssh-rsa AAAA\na ssh-ed25519 BBBB\n"));
-        let other = json!({"path": "/scratch/kh", "name": "a", "key": "a ssh-rsa AAAA\nb ssh-rsa CCCC"});
+        let other =
+            json!({"path": "/scratch/kh", "name": "a", "key": "a ssh-rsa AAAA\nb ssh-rsa CCCC"});
         assert!(bench.failure(&MODULE, other).starts_with("Host parameter does not match"));
     }
 
@@ -257,16 +323,31 @@ mod tests {
         bench.write("kh", "other ssh-rsa AAAA\n# host ssh-rsa XXXX");
         let args = |key: &str, hash: bool, state: &str| json!({"path": "/scratch/kh", "name": "Host", "key": key, "hash_host": hash, "state": state});
         bench.law(&MODULE, args("host ssh-rsa BBBB me\n", false, "present"));
-        assert_eq!(bench.read("kh").as_deref(), Some("other ssh-rsa AAAA\n# host ssh-rsa XXXX\nhost ssh-rsa BBBB me\n"));
+        assert_eq!(
+            bench.read("kh").as_deref(),
+            Some("other ssh-rsa AAAA\n# host ssh-rsa XXXX\nhost ssh-rsa BBBB me\n")
+        );
         bench.law(&MODULE, args("host ssh-ed25519 CCCC", false, "absent"));
         bench.law(&MODULE, args("host ssh-rsa BBBB", true, "present"));
         let text = bench.read("kh").unwrap_or_default();
-        assert!(text.lines().nth(2).is_some_and(|line| line.starts_with("|1|") && line.ends_with(" ssh-rsa BBBB")), "{text}");
+        assert!(
+            text.lines()
+                .nth(2)
+                .is_some_and(|line| line.starts_with("|1|") && line.ends_with(" ssh-rsa BBBB")),
+            "{text}"
+        );
         bench.law(&MODULE, args("host ssh-rsa DDDD", false, "present"));
-        assert_eq!(bench.read("kh").as_deref(), Some("other ssh-rsa AAAA\n# host ssh-rsa XXXX\nhost ssh-rsa DDDD\n"));
+        assert_eq!(
+            bench.read("kh").as_deref(),
+            Some("other ssh-rsa AAAA\n# host ssh-rsa XXXX\nhost ssh-rsa DDDD\n")
+        );
         bench.law(&MODULE, json!({"path": "/scratch/kh", "name": "host", "state": "absent"}));
         assert_eq!(bench.read("kh").as_deref(), Some("other ssh-rsa AAAA\n# host ssh-rsa XXXX\n"));
-        assert!(bench.failure(&MODULE, args("you ssh-rsa BBBB", false, "present")).starts_with("Host parameter does not match"));
+        assert!(
+            bench
+                .failure(&MODULE, args("you ssh-rsa BBBB", false, "present"))
+                .starts_with("Host parameter does not match")
+        );
         assert!(bench.failure(&MODULE, json!({"name": "host"})).starts_with("No key"));
     }
 }

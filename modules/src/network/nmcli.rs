@@ -78,25 +78,35 @@ pub struct Args {
 
 impl Arguments for Args {
     fn declared() -> &'static [Argument] {
-        static ALL: LazyLock<Vec<Argument>> =
-            LazyLock::new(|| Own::declared().iter().copied().chain(OPTIONS.iter().map(Row::argument)).collect());
+        static ALL: LazyLock<Vec<Argument>> = LazyLock::new(|| {
+            Own::declared().iter().copied().chain(OPTIONS.iter().map(Row::argument)).collect()
+        });
         &ALL
     }
     fn parse(module: &str, given: &Map) -> Result<Args, ArgumentError> {
         args::refuse_unknown(module, given, Self::declared())?;
-        let is_option = |name: &Value| OPTIONS.iter().any(|Row(option, ..)| name.as_str() == Some(option));
-        let own = given.iter().filter(|(name, _)| !is_option(name)).map(|(name, value)| (name.clone(), value.clone())).collect();
+        let is_option =
+            |name: &Value| OPTIONS.iter().any(|Row(option, ..)| name.as_str() == Some(option));
+        let own = given
+            .iter()
+            .filter(|(name, _)| !is_option(name))
+            .map(|(name, value)| (name.clone(), value.clone()))
+            .collect();
         let mut options = Vec::new();
         for row in OPTIONS {
             let Row(_, shape, property, default, _) = row;
             let argument = row.argument();
             let text = match shape {
                 Shape::Text => args::read::<String>(module, given, &argument)?,
-                Shape::Number => args::read::<i64>(module, given, &argument)?.map(|number| number.to_string()),
+                Shape::Number => {
+                    args::read::<i64>(module, given, &argument)?.map(|number| number.to_string())
+                }
                 Shape::Flag => args::read::<bool>(module, given, &argument)?.map(flag),
-                Shape::List => args::read::<Vec<String>>(module, given, &argument)?.map(|items| items.join(",")),
+                Shape::List => args::read::<Vec<String>>(module, given, &argument)?
+                    .map(|items| items.join(",")),
             };
-            options.extend(text.or_else(|| default.map(str::to_string)).map(|text| (*property, text)));
+            options
+                .extend(text.or_else(|| default.map(str::to_string)).map(|text| (*property, text)));
         }
         Ok(Args { own: Own::parse(module, &own)?, options })
     }
@@ -122,22 +132,32 @@ type Properties = BTreeMap<String, String>;
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("nmcli") {
-        return Err(host.missing_program("nmcli", "install the package `network-manager` or `NetworkManager`"));
+        return Err(host.missing_program(
+            "nmcli",
+            "install the package `network-manager` or `NetworkManager`",
+        ));
     }
     let (own, name) = (&args.own, args.own.conn_name.as_str());
     let there = match host.remembered(KIND, name) {
-        Some(planned) => planned.as_map().map(|map| map.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect()),
+        Some(planned) => planned.as_map().map(|map| {
+            map.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect()
+        }),
         None => read_properties(name, host)?,
     };
     let outcome = Outcome::new().with("conn_name", name).with("state", own.state.word());
     match (own.state, there) {
         (State::Absent, None) => {}
         (State::Absent, Some(_)) => {
-            let change = Change::new(Action::Delete, KIND, name).field("state", "present", Value::Null);
-            host.make_so(change, Value::Null, |host| host.carry_out_quietly(&[nmcli(["con", "delete", "id", name])]))?;
+            let change =
+                Change::new(Action::Delete, KIND, name).field("state", "present", Value::Null);
+            host.make_so(change, Value::Null, |host| {
+                host.carry_out_quietly(&[nmcli(["con", "delete", "id", name])])
+            })?;
         }
         (State::Present, there) => present(args, there, host)?,
-        (State::Up | State::Down, None) => return Err(host.premature(Failure::new(format!("there is no connection {name}")))),
+        (State::Up | State::Down, None) => {
+            return Err(host.premature(Failure::new(format!("there is no connection {name}"))));
+        }
         (State::Up | State::Down, Some(there)) => set_up_or_down(own, there, host)?,
     }
     Ok(outcome)
@@ -152,13 +172,22 @@ fn nmcli<S: Into<String>>(words: impl IntoIterator<Item = S>) -> Command {
 
 /// Returns a connection's properties, including secrets, or `None` if it does not exist.
 fn read_properties(name: &str, host: &mut Host) -> Result<Option<Properties>, ModuleError> {
-    let output = host.query(&nmcli(["--show-secrets", "--escape", "no", "-t", "con", "show", "id", name]))?;
+    let output =
+        host.query(&nmcli(["--show-secrets", "--escape", "no", "-t", "con", "show", "id", name]))?;
     match output.code {
-        0 => {
-            Ok(Some(output.text().lines().filter_map(|line| line.split_once(':')).map(|(key, value)| (key.into(), value.into())).collect()))
-        }
+        0 => Ok(Some(
+            output
+                .text()
+                .lines()
+                .filter_map(|line| line.split_once(':'))
+                .map(|(key, value)| (key.into(), value.into()))
+                .collect(),
+        )),
         10 => Ok(None),
-        _ => Err(host.premature(Failure::new(format!("NetworkManager does not answer: {}", output.errors().trim())))),
+        _ => Err(host.premature(Failure::new(format!(
+            "NetworkManager does not answer: {}",
+            output.errors().trim()
+        )))),
     }
 }
 
@@ -173,7 +202,9 @@ fn set_up_or_down(own: &Own, mut there: Properties, host: &mut Host) -> Result<(
     let word = |up: bool| if up { "up" } else { "down" };
     there.insert("GENERAL.STATE".into(), if up { "activated".into() } else { String::new() });
     let change = Change::new(Action::Update, KIND, name).field("state", word(is_up), word(up));
-    host.make_so(change, to_planned_state(&there), |host| host.carry_out_quietly(&[nmcli(["con", word(up), "id", name])]))
+    host.make_so(change, to_planned_state(&there), |host| {
+        host.carry_out_quietly(&[nmcli(["con", word(up), "id", name])])
+    })
 }
 
 /// Converts properties to the state that a plan stores for later tasks.
@@ -188,11 +219,15 @@ fn present(args: &Args, there: Option<Properties>, host: &mut Host) -> Result<()
     let wanted = wanted(args, there.as_ref());
     let kind = own.kind.or_else(|| there.as_ref().map(|_| Kind::Generic));
     let Some(kind) = kind else {
-        return Err(ModuleError::failed("state is present but all of the following are missing: type"));
+        return Err(ModuleError::failed(
+            "state is present but all of the following are missing: type",
+        ));
     };
     let left = |there: Option<&Properties>| -> Properties {
         let differs = |(key, value): &(&String, &String)| {
-            there.is_none_or(|there| plain(key, there.get(*key).map_or("", String::as_str)) != plain(key, value))
+            there.is_none_or(|there| {
+                plain(key, there.get(*key).map_or("", String::as_str)) != plain(key, value)
+            })
         };
         wanted.iter().filter(differs).map(|(key, value)| (key.clone(), value.clone())).collect()
     };
@@ -200,13 +235,23 @@ fn present(args: &Args, there: Option<Properties>, host: &mut Host) -> Result<()
     if there.is_some() && differing.is_empty() {
         return Ok(());
     }
-    let mut change = Change::new(if there.is_some() { Action::Update } else { Action::Create }, KIND, name);
+    let mut change =
+        Change::new(if there.is_some() { Action::Update } else { Action::Create }, KIND, name);
     for (key, value) in &differing {
-        let before = Value::from(there.as_ref().and_then(|there| there.get(key)).filter(|text| !text.is_empty()).cloned());
-        let hide = |value: Value| if is_secret(key) && value != Value::Null { value.into_secret() } else { value };
+        let before = Value::from(
+            there
+                .as_ref()
+                .and_then(|there| there.get(key))
+                .filter(|text| !text.is_empty())
+                .cloned(),
+        );
+        let hide = |value: Value| {
+            if is_secret(key) && value != Value::Null { value.into_secret() } else { value }
+        };
         change = change.field(key, hide(before), hide(Value::str(value)));
     }
-    let (secrets, open): (Properties, Properties) = differing.into_iter().partition(|(key, _)| is_secret(key));
+    let (secrets, open): (Properties, Properties) =
+        differing.into_iter().partition(|(key, _)| is_secret(key));
     let mut open: Vec<(String, String)> = open.into_iter().collect();
     // Set `connection.*` first: a connection's master determines which other settings it has.
     open.sort_by_key(|(key, _)| !key.starts_with("connection."));
@@ -217,13 +262,19 @@ fn present(args: &Args, there: Option<Properties>, host: &mut Host) -> Result<()
         let head = ["con", "add", "type", nm_type(kind), "con-name", name].map(str::to_string);
         steps.push(nmcli(head.into_iter().chain(pairs)));
     } else if changes_some {
-        steps.push(nmcli(["con", "modify", "id", name].map(str::to_string).into_iter().chain(pairs)));
+        steps.push(nmcli(
+            ["con", "modify", "id", name].map(str::to_string).into_iter().chain(pairs),
+        ));
     }
     secrets.values().try_for_each(|value| lines::one(value).map(drop))?;
     if !secrets.is_empty() {
         // The editor reads the secrets from stdin, which other users on the host cannot see.
-        let told: String = secrets.iter().map(|(key, value)| format!("set {key} {value}\n")).collect();
-        steps.push(Command { stdin: Some(format!("{told}save\nquit\n").into_bytes()), ..nmcli(["con", "edit", "id", name]) });
+        let told: String =
+            secrets.iter().map(|(key, value)| format!("set {key} {value}\n")).collect();
+        steps.push(Command {
+            stdin: Some(format!("{told}save\nquit\n").into_bytes()),
+            ..nmcli(["con", "edit", "id", name])
+        });
     }
     steps.extend(own.conn_reload.then(|| nmcli(["con", "reload"])));
     let becomes: Properties = there.into_iter().flatten().chain(wanted.clone()).collect();
@@ -254,7 +305,8 @@ fn nm_type(kind: Kind) -> &'static str {
     }
 }
 
-/// Returns the name of the type's own group of properties, besides `connection`, `ipv4` and `ipv6`, e.g. `802-11-wireless`.
+/// Returns the name of the type's own group of properties, besides `connection`, `ipv4` and `ipv6`,
+/// e.g. `802-11-wireless`.
 fn setting(kind: Kind) -> &'static str {
     match kind {
         Kind::Wifi => "802-11-wireless",
@@ -266,7 +318,9 @@ fn is_secret(property: &str) -> bool {
     let name = property.rsplit('.').next().unwrap_or_default();
     let plain = name.ends_with("-flags") || name == "wep-key-type";
     !plain
-        && (["psk", "pin", "password", "leap-password", "private-key"].contains(&name) || name.starts_with("wep-key") || name == "secrets")
+        && (["psk", "pin", "password", "leap-password", "private-key"].contains(&name)
+            || name.starts_with("wep-key")
+            || name == "secrets")
 }
 
 /// Returns the properties that the task requests.
@@ -283,7 +337,9 @@ fn wanted(args: &Args, there: Option<&Properties>) -> Properties {
         "connection" => true,
         "ipv4" | "ipv6" => !is_part && !matches!(own.kind, Some(Kind::Vxlan)),
         "bridge-port" => slave == Some("bridge"),
-        "802-3-ethernet" => !matches!(own.kind, Some(Kind::Wifi | Kind::Infiniband | Kind::Vpn | Kind::Gsm)),
+        "802-3-ethernet" => {
+            !matches!(own.kind, Some(Kind::Wifi | Kind::Infiniband | Kind::Vpn | Kind::Gsm))
+        }
         name => own.kind.is_some_and(|kind| setting(kind) == name),
     };
     let mut all = Properties::new();
@@ -302,14 +358,20 @@ fn wanted(args: &Args, there: Option<&Properties>) -> Properties {
         }
     }
     if own.kind == Some(Kind::Bond) {
-        all.insert("bond.options".into(), bond.iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(","));
+        all.insert(
+            "bond.options".into(),
+            bond.iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(","),
+        );
     }
     if let Some(slave) = slave {
         all.insert("connection.slave-type".into(), slave.into());
     }
     let vpn = own.kind == Some(Kind::Vpn);
-    let interface = own.ifname.clone().or_else(|| (there.is_none() && !vpn).then(|| own.conn_name.clone()));
-    all.extend(interface.map(|name| ("connection.interface-name".to_string(), if name == "*" { String::new() } else { name })));
+    let interface =
+        own.ifname.clone().or_else(|| (there.is_none() && !vpn).then(|| own.conn_name.clone()));
+    all.extend(interface.map(|name| {
+        ("connection.interface-name".to_string(), if name == "*" { String::new() } else { name })
+    }));
     if let Some(mac) = &own.mac {
         let property = match own.kind {
             Some(Kind::Bridge) => "bridge.mac-address",
@@ -336,10 +398,14 @@ fn wanted(args: &Args, there: Option<&Properties>) -> Properties {
     all.extend(vpn_properties(&own.vpn));
     for (family, routes) in [("ipv4", &own.routes4_extended), ("ipv6", &own.routes6_extended)] {
         if !routes.is_empty() {
-            all.insert(format!("{family}.routes"), routes.iter().map(route).collect::<Vec<_>>().join(","));
+            all.insert(
+                format!("{family}.routes"),
+                routes.iter().map(route).collect::<Vec<_>>().join(","),
+            );
         }
         let alone = matches!(own.kind, Some(Kind::Dummy | Kind::Macvlan | Kind::Wireguard));
-        let method = if all.get(&format!("{family}.addresses")).is_some_and(|text| !text.is_empty()) {
+        let method = if all.get(&format!("{family}.addresses")).is_some_and(|text| !text.is_empty())
+        {
             Some("manual")
         } else {
             alone.then_some("disabled")
@@ -360,7 +426,8 @@ fn text(value: &Value) -> String {
     }
 }
 
-/// Converts the `vpn` argument into properties: most keys go into `vpn.data`, passwords into `vpn.secrets`.
+/// Converts the `vpn` argument into properties: most keys go into `vpn.data`, passwords into
+/// `vpn.secrets`.
 fn vpn_properties(vpn: &Map) -> Properties {
     let (mut data, mut secrets, mut all) = (Vec::new(), Vec::new(), Properties::new());
     for (key, value) in vpn {
@@ -376,28 +443,38 @@ fn vpn_properties(vpn: &Map) -> Properties {
     all
 }
 
-/// Formats an item of `routes4_extended` or `routes6_extended` for nmcli: `10.2.0.0/16 10.1.1.9 100 mtu=1400 onlink=true`.
+/// Formats an item of `routes4_extended` or `routes6_extended` for nmcli:
+/// `10.2.0.0/16 10.1.1.9 100 mtu=1400 onlink=true`.
 fn route(route: &Map) -> String {
     let plain = ["ip", "next_hop", "metric"];
     let head = plain.iter().filter_map(|name| route.get(*name)).map(ToString::to_string);
-    let given = route.iter().filter(|(key, value)| !plain.contains(&key.to_string().as_str()) && !matches!(value, Value::Null));
+    let given = route.iter().filter(|(key, value)| {
+        !plain.contains(&key.to_string().as_str()) && !matches!(value, Value::Null)
+    });
     let more = given.map(|(key, value)| format!("{key}={}", value.to_string().to_lowercase()));
     head.chain(more).collect::<Vec<_>>().join(" ")
 }
 
-/// Normalises a property's value into a list of items, so that nmcli's spelling and the task's compare equal.
+/// Normalises a property's value into a list of items, so that nmcli's spelling and the task's
+/// compare equal.
 fn plain(property: &str, text: &str) -> Vec<String> {
     let word = |word: &str| {
         let word = word.to_lowercase();
         let (address, length) = word.split_once('/').unwrap_or((&word, ""));
         if let Ok(address) = address.parse::<std::net::IpAddr>() {
             let whole = if address.is_ipv4() { "32" } else { "128" };
-            return if length.is_empty() || length == whole { address.to_string() } else { format!("{address}/{length}") };
+            return if length.is_empty() || length == whole {
+                address.to_string()
+            } else {
+                format!("{address}/{length}")
+            };
         }
         match (property, word.as_str()) {
             (_, "true") => "yes".into(),
             (_, "false") => "no".into(),
-            ("connection.permissions", word) => word.trim_start_matches("user:").trim_end_matches(':').into(),
+            ("connection.permissions", word) => {
+                word.trim_start_matches("user:").trim_end_matches(':').into()
+            }
             ("ipv6.ip6-privacy", "disabled") => "0".into(),
             ("ipv6.ip6-privacy", "prefer-public-addr") => "1".into(),
             ("ipv6.ip6-privacy", "prefer-temp-addr") => "2".into(),
@@ -420,7 +497,8 @@ fn plain(property: &str, text: &str) -> Vec<String> {
     }
     if property == "vpn.data" || property == "bond.options" {
         // In `vpn.data`, nmcli prints spaces around `=`.
-        let mut pairs: Vec<String> = text.split(',').map(|pair| pair.split_whitespace().map(word).collect()).collect();
+        let mut pairs: Vec<String> =
+            text.split(',').map(|pair| pair.split_whitespace().map(word).collect()).collect();
         pairs.sort();
         return pairs;
     }
@@ -436,13 +514,16 @@ mod tests {
     fn properties(given: serde_json::Value) -> String {
         let given = Value::from_json(&given);
         let args = Args::parse("nmcli", given.as_map().unwrap()).expect("valid");
-        wanted(&args, None).iter().filter(|(key, _)| !key.contains("ignore-auto")).map(|(key, value)| format!("{key}={value}\n")).collect()
+        wanted(&args, None)
+            .iter()
+            .filter(|(key, _)| !key.contains("ignore-auto"))
+            .map(|(key, value)| format!("{key}={value}\n"))
+            .collect()
     }
 
     #[test]
     fn arguments_are_properties_of_their_type() {
-        let vlan =
-            json!({"conn_name": "v", "type": "vlan", "vlanid": 5, "vlandev": "eth0", "ip4": "10.0.0.2", "stp": false, "state": "present"});
+        let vlan = json!({"conn_name": "v", "type": "vlan", "vlanid": 5, "vlandev": "eth0", "ip4": "10.0.0.2", "stp": false, "state": "present"});
         insta::assert_snapshot!(properties(vlan), @r"
         connection.autoconnect=yes
         connection.interface-name=v
@@ -489,12 +570,16 @@ mod tests {
         ] {
             assert_eq!(plain(property, one), plain(property, other), "{property}");
         }
-        assert_ne!(plain("802-11-wireless-security.psk", "Ab"), plain("802-11-wireless-security.psk", "ab"));
+        assert_ne!(
+            plain("802-11-wireless-security.psk", "Ab"),
+            plain("802-11-wireless-security.psk", "ab")
+        );
     }
 
     #[test]
     fn wrong_arguments_are_named() {
-        let failure = Bench::new().failure(&MODULE, json!({"conn_name": "x", "state": "present", "ipv4": "10.0.0.1"}));
+        let failure = Bench::new()
+            .failure(&MODULE, json!({"conn_name": "x", "state": "present", "ipv4": "10.0.0.1"}));
         assert!(failure.contains("no argument `ipv4`"), "{failure}");
     }
 }

@@ -80,22 +80,39 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    if args.state.is_none() && args.default.is_none() && args.rule.is_none() && args.logging.is_none() {
-        return Err(ModuleError::failed("one of the following is required: state, default, rule, logging"));
+    if args.state.is_none()
+        && args.default.is_none()
+        && args.rule.is_none()
+        && args.logging.is_none()
+    {
+        return Err(ModuleError::failed(
+            "one of the following is required: state, default, rule, logging",
+        ));
     }
     if args.direction == Some(Direction::Routed) && args.rule.is_some() {
-        return Err(ModuleError::failed("For rules, direction must be one of \"in\" and \"out\", or direction must not be specified."));
+        return Err(ModuleError::failed(
+            "For rules, direction must be one of \"in\" and \"out\", or direction must not be specified.",
+        ));
     }
-    if args.interface_in.is_some() && args.interface_out.is_some() && !args.route && args.rule.is_some() {
-        return Err(ModuleError::failed("Only route rules can combine interface_in and interface_out"));
+    if args.interface_in.is_some()
+        && args.interface_out.is_some()
+        && !args.route
+        && args.rule.is_some()
+    {
+        return Err(ModuleError::failed(
+            "Only route rules can combine interface_in and interface_out",
+        ));
     }
     if !host.has_program("ufw") {
         return Err(host.missing_program("ufw", "install the package `ufw`"));
     }
-    let ports = args.to_port.as_deref().filter(|_| args.rule.is_some() && !args.route).unwrap_or_default();
+    let ports =
+        args.to_port.as_deref().filter(|_| args.rule.is_some() && !args.route).unwrap_or_default();
     let named: Vec<Opening> = openings(ports, args.proto.as_deref());
     let outcome = match host.published(&named)? {
-        Some(port) => Outcome::new().warn(format!("ufw does not decide about {port}: a container publishes it; {WHO_DECIDES}")),
+        Some(port) => Outcome::new().warn(format!(
+            "ufw does not decide about {port}: a container publishes it; {WHO_DECIDES}"
+        )),
         None => Outcome::new(),
     };
     // This order keeps the steps from interfering with each other.
@@ -127,17 +144,29 @@ fn openings(ports: &str, protocol: Option<&str>) -> Vec<Opening> {
         Some(ref one) => std::slice::from_ref(one),
     };
     let each = ports.split(',').filter(|port| !port.is_empty());
-    each.flat_map(|port| protocols.iter().filter_map(move |protocol| Opening::parse(&format!("{port}/{protocol}"), None).ok())).collect()
+    each.flat_map(|port| {
+        protocols
+            .iter()
+            .filter_map(move |protocol| Opening::parse(&format!("{port}/{protocol}"), None).ok())
+    })
+    .collect()
 }
 
 /// Runs a ufw command (`reset`, `reload`) unconditionally and records it as a change.
 fn act(state: Option<State>, argv: &[&str], host: &mut Host) -> Result<(), ModuleError> {
-    let change = Change::new(Action::Update, "firewall", "ufw").field("state", Value::Null, state.map_or("", State::word));
+    let change = Change::new(Action::Update, "firewall", "ufw").field(
+        "state",
+        Value::Null,
+        state.map_or("", State::word),
+    );
     host.carry_out(change, &[Command::new(argv.iter().copied())]).map(|_| ())
 }
 
 fn status(host: &mut Host) -> Result<String, ModuleError> {
-    let command = Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(["ufw", "status", "verbose"]) };
+    let command = Command {
+        environment: vec![("LC_ALL".into(), "C".into())],
+        ..Command::new(["ufw", "status", "verbose"])
+    };
     Ok(host.query(&command)?.require("cannot read the firewall's status")?.text())
 }
 
@@ -145,15 +174,30 @@ fn status(host: &mut Host) -> Result<String, ModuleError> {
 fn set_enabled(on: bool, host: &mut Host) -> Result<(), ModuleError> {
     let word = |on: bool| Value::str(if on { "enabled" } else { "disabled" });
     let observe = |host: &mut Host| Ok(word(status(host)?.contains("Status: active")));
-    let act = |_: &Value| vec![Command::new(["ufw", "--force", if on { "enable" } else { "disable" }])];
-    host.converge_setting(Setting { kind: "firewall", name: "ufw", field: "state" }, &word(on), observe, act).map(|_| ())
+    let act =
+        |_: &Value| vec![Command::new(["ufw", "--force", if on { "enable" } else { "disable" }])];
+    host.converge_setting(
+        Setting { kind: "firewall", name: "ufw", field: "state" },
+        &word(on),
+        observe,
+        act,
+    )
+    .map(|_| ())
 }
 
 fn set_logging(logging: Logging, host: &mut Host) -> Result<(), ModuleError> {
     // `on` means `low`, unless another level is already set.
     let observe = move |host: &mut Host| {
-        let text = String::from_utf8_lossy(&host.files().read("/etc/ufw/ufw.conf".as_ref())?.unwrap_or_default()).into_owned();
-        let level = text.lines().find_map(|l| l.trim().strip_prefix("LOGLEVEL=")).unwrap_or("off").trim_matches(['"', '\'']).to_string();
+        let text = String::from_utf8_lossy(
+            &host.files().read("/etc/ufw/ufw.conf".as_ref())?.unwrap_or_default(),
+        )
+        .into_owned();
+        let level = text
+            .lines()
+            .find_map(|l| l.trim().strip_prefix("LOGLEVEL="))
+            .unwrap_or("off")
+            .trim_matches(['"', '\''])
+            .to_string();
         Ok(Value::str(if logging == Logging::On && level != "off" { "on" } else { &level }))
     };
     let act = |_: &Value| vec![Command::new(["ufw", "logging", logging.word()])];
@@ -169,8 +213,14 @@ fn set_default(args: &Args, policy: Policy, host: &mut Host) -> Result<(), Modul
         Some(Direction::Routed) => ("routed", "DEFAULT_FORWARD_POLICY"),
     };
     let observe = |host: &mut Host| {
-        let text = String::from_utf8_lossy(&host.files().read("/etc/default/ufw".as_ref())?.unwrap_or_default()).into_owned();
-        let value = text.lines().find_map(|l| l.trim().strip_prefix(key)?.strip_prefix('=')).unwrap_or_default();
+        let text = String::from_utf8_lossy(
+            &host.files().read("/etc/default/ufw".as_ref())?.unwrap_or_default(),
+        )
+        .into_owned();
+        let value = text
+            .lines()
+            .find_map(|l| l.trim().strip_prefix(key)?.strip_prefix('='))
+            .unwrap_or_default();
         Ok(Value::str(match value.trim_matches(['"', '\'']) {
             "ACCEPT" => "allow",
             "DROP" => "deny",
@@ -180,18 +230,33 @@ fn set_default(args: &Args, policy: Policy, host: &mut Host) -> Result<(), Modul
     };
     let act = |_: &Value| vec![Command::new(["ufw", "default", policy.word(), direction])];
     let name = format!("ufw {direction}");
-    host.converge_setting(Setting { kind: "firewall", name: &name, field: "default" }, &Value::str(policy.word()), observe, act).map(|_| ())
+    host.converge_setting(
+        Setting { kind: "firewall", name: &name, field: "default" },
+        &Value::str(policy.word()),
+        observe,
+        act,
+    )
+    .map(|_| ())
 }
 
 fn set_rule(args: &Args, rule: Rule, host: &mut Host) -> Result<(), ModuleError> {
     let insert = match args.insert {
         Some(insert) if args.insert_relative_to != Relative::Zero && !args.delete => {
-            let numbered =
-                host.query(&Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(["ufw", "status", "numbered"]) })?;
-            place(insert, args.insert_relative_to, &numbered.require("cannot read the firewall's rules")?.text())
+            let numbered = host.query(&Command {
+                environment: vec![("LC_ALL".into(), "C".into())],
+                ..Command::new(["ufw", "status", "numbered"])
+            })?;
+            place(
+                insert,
+                args.insert_relative_to,
+                &numbered.require("cannot read the firewall's rules")?.text(),
+            )
         }
-        // ufw refuses a position past its last rule. Appending puts the rule as close to that position as it can be.
-        Some(insert) if !args.delete && host.is_live() => Some(insert).filter(|insert| *insert <= count_rules(host)),
+        // ufw refuses a position past its last rule. Appending puts the rule as close to that
+        // position as it can be.
+        Some(insert) if !args.delete && host.is_live() => {
+            Some(insert).filter(|insert| *insert <= count_rules(host))
+        }
         insert => insert,
     };
     let words = rule_words(&Args { insert, ..args.clone() }, rule);
@@ -209,25 +274,38 @@ fn set_rule(args: &Args, rule: Rule, host: &mut Host) -> Result<(), ModuleError>
     };
     let act = |_: &Value| vec![Command::new(line(args, &words))];
     let name = rule_words(&Args { delete: false, insert: None, ..args.clone() }, rule).join(" ");
-    host.converge_setting(Setting { kind: "firewall rule", name: &name, field: "state" }, &wanted, observe, act).map(|_| ())
+    host.converge_setting(
+        Setting { kind: "firewall rule", name: &name, field: "state" },
+        &wanted,
+        observe,
+        act,
+    )
+    .map(|_| ())
 }
 
-/// Counts ufw's IPv4 and IPv6 rules. `ufw status` lists none while the firewall is inactive, so this reads the rule files.
+/// Counts ufw's IPv4 and IPv6 rules. `ufw status` lists none while the firewall is inactive, so
+/// this reads the rule files.
 fn count_rules(host: &mut Host) -> i64 {
     let mut count = 0;
     for file in ["/etc/ufw/user.rules", "/etc/ufw/user6.rules"] {
         // If the rules are stored elsewhere, let ufw validate the position.
-        let Ok(Some(rules)) = host.files().read(std::path::Path::new(file)) else { return i64::MAX };
-        count += String::from_utf8_lossy(&rules).lines().filter(|line| line.starts_with("### tuple ###")).count() as i64;
+        let Ok(Some(rules)) = host.files().read(std::path::Path::new(file)) else {
+            return i64::MAX;
+        };
+        count += String::from_utf8_lossy(&rules)
+            .lines()
+            .filter(|line| line.starts_with("### tuple ###"))
+            .count() as i64;
     }
     count
 }
 
-/// Converts a relative `insert` into an absolute rule number, by the output of `ufw status numbered`, in which IPv4 rules come first.
-/// `None` if that is past the last rule.
+/// Converts a relative `insert` into an absolute rule number, by the output of
+/// `ufw status numbered`, in which IPv4 rules come first. `None` if that is past the last rule.
 fn place(insert: i64, relative: Relative, numbered: &str) -> Option<i64> {
     let rules = numbered.lines().filter(|line| line.trim_start().starts_with('['));
-    let (of_6, of_4): (Vec<&str>, Vec<&str>) = rules.partition(|line| line.contains("(v6)") || line.contains("::"));
+    let (of_6, of_4): (Vec<&str>, Vec<&str>) =
+        rules.partition(|line| line.contains("(v6)") || line.contains("::"));
     let (of_4, all) = (of_4.len() as i64, (of_4.len() + of_6.len()) as i64);
     let from = match relative {
         Relative::Zero => 0,
@@ -256,7 +334,9 @@ fn rule_words(args: &Args, rule: Rule) -> Vec<String> {
     }
     words.push(rule.word().into());
     words.extend(args.direction.filter(|_| !args.route).map(|d| d.word().to_string()));
-    for (word, interface) in [("", &args.interface), ("in", &args.interface_in), ("out", &args.interface_out)] {
+    for (word, interface) in
+        [("", &args.interface), ("in", &args.interface_in), ("out", &args.interface_out)]
+    {
         if let Some(interface) = interface {
             words.extend((!word.is_empty()).then(|| word.to_string()));
             words.extend(["on".to_string(), interface.clone()]);
@@ -267,9 +347,16 @@ fn rule_words(args: &Args, rule: Rule) -> Vec<String> {
     words.extend(args.from_port.iter().flat_map(|p| ["port".to_string(), p.clone()]));
     words.extend(["to".to_string(), args.to_ip.clone()]);
     words.extend(args.to_port.iter().flat_map(|p| ["port".to_string(), p.clone()]));
-    words.extend(args.proto.iter().filter(|p| *p != "any").flat_map(|p| ["proto".to_string(), p.clone()]));
+    words.extend(
+        args.proto.iter().filter(|p| *p != "any").flat_map(|p| ["proto".to_string(), p.clone()]),
+    );
     words.extend(args.name.iter().flat_map(|n| ["app".to_string(), n.clone()]));
-    words.extend(args.comment.iter().filter(|_| !args.delete).flat_map(|c| ["comment".to_string(), c.clone()]));
+    words.extend(
+        args.comment
+            .iter()
+            .filter(|_| !args.delete)
+            .flat_map(|c| ["comment".to_string(), c.clone()]),
+    );
     words
 }
 
@@ -298,7 +385,10 @@ mod tests {
     #[test]
     fn rules_in_words() {
         for (given, expected) in [
-            (json!({"rule": "allow", "port": 80, "proto": "tcp"}), "allow from any to any port 80 proto tcp"),
+            (
+                json!({"rule": "allow", "port": 80, "proto": "tcp"}),
+                "allow from any to any port 80 proto tcp",
+            ),
             (
                 json!({"rule": "deny", "src": "10.0.0.0/8", "name": "OpenSSH", "delete": true}),
                 "delete deny from 10.0.0.0/8 to any app OpenSSH",
@@ -319,7 +409,11 @@ mod tests {
             let args = Args::parse("ufw", Value::from_json(&given).as_map().unwrap()).unwrap();
             let words = rule_words(&args, args.rule.unwrap());
             assert_eq!(words.join(" "), expected);
-            assert_eq!(line(&args, &words).contains(&"--force".to_string()), args.delete, "ufw refuses it elsewhere");
+            assert_eq!(
+                line(&args, &words).contains(&"--force".to_string()),
+                args.delete,
+                "ufw refuses it elsewhere"
+            );
         }
     }
 }

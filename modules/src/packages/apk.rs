@@ -49,8 +49,14 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     if !host.has_program("apk") {
         return Err(host.missing_program("apk", "the module `package` takes what the host has"));
     }
-    let mut options: Vec<String> = args.repository.iter().flatten().flat_map(|r| ["--repository".to_string(), r.clone()]).collect();
-    options.extend((args.repository.is_some()).then(|| "--repositories-file=/dev/null".to_string()));
+    let mut options: Vec<String> = args
+        .repository
+        .iter()
+        .flatten()
+        .flat_map(|r| ["--repository".to_string(), r.clone()])
+        .collect();
+    options
+        .extend((args.repository.is_some()).then(|| "--repositories-file=/dev/null".to_string()));
     options.extend(args.no_cache.then(|| "--no-cache".to_string()));
     let mut program = Program::new(Manager::Apk, options);
     let mut packages = host.packages();
@@ -61,8 +67,15 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
         Some(names) => {
             if args.state != State::Absent {
                 let missing = packages.missing(&program, names)?;
-                let there: Vec<String> = names.iter().filter(|name| !missing.contains(name)).cloned().collect();
-                packages.keep_as(&program, &there, "explicit", |host| wanted(&args.world, host), &["add"])?;
+                let there: Vec<String> =
+                    names.iter().filter(|name| !missing.contains(name)).cloned().collect();
+                packages.keep_as(
+                    &program,
+                    &there,
+                    "explicit",
+                    |host| wanted(&args.world, host),
+                    &["add"],
+                )?;
             }
             packages.converge_with(&program, names, args.state.wanted())?
         }
@@ -75,7 +88,8 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     Ok(said(host, Outcome::new(), output))
 }
 
-/// Returns the explicitly installed packages: those in `/etc/apk/world` and in the world file `other`.
+/// Returns the explicitly installed packages: those in `/etc/apk/world` and in the world file
+/// `other`.
 fn wanted(other: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let mut all = Vec::new();
     for list in [WORLD, other] {
@@ -117,7 +131,17 @@ esac
     #[test]
     fn a_plan_knows_what_new_lists_offer_and_leaves_the_old_ones() {
         let managers = [
-            (&MODULE, "apk", mock_manager("update", "--cache-dir", "*info*) echo tool-1.0-r0 ;;", "tool-1.0-r0 < 1.1-r0"), "1.1-r0"),
+            (
+                &MODULE,
+                "apk",
+                mock_manager(
+                    "update",
+                    "--cache-dir",
+                    "*info*) echo tool-1.0-r0 ;;",
+                    "tool-1.0-r0 < 1.1-r0",
+                ),
+                "1.1-r0",
+            ),
             (
                 &crate::packages::pacman::MODULE,
                 "pacman",
@@ -135,9 +159,16 @@ esac
                 assert_eq!(versions(&ran.changes), [format!("{version} or newer")], "{name}");
                 bench.host.forget();
             }
-            assert_eq!(bench.read("said").as_deref(), Some("aside\n"), "{name}: once, and not into the host's own");
+            assert_eq!(
+                bench.read("said").as_deref(),
+                Some("aside\n"),
+                "{name}: once, and not into the host's own"
+            );
             args["update_cache"] = json!(false);
-            assert!(versions(&bench.run(false, module, args).changes).is_empty(), "{name}: without new lists there is none");
+            assert!(
+                versions(&bench.run(false, module, args).changes).is_empty(),
+                "{name}: without new lists there is none"
+            );
         }
     }
 
@@ -160,7 +191,9 @@ esac
         bench.program("apk", apk);
         bench.write("world", "other\n");
         let told = |changes: Vec<protocol::change::Change>| {
-            let line = |change: protocol::change::Change| format!("{} {} {}", change.name, change.fields[0].name, change.fields[0].after);
+            let line = |change: protocol::change::Change| {
+                format!("{} {} {}", change.name, change.fields[0].name, change.fields[0].after)
+            };
             changes.into_iter().map(line).collect::<Vec<_>>().join(", ")
         };
         let args = json!({"name": ["dep", "new"], "world": "/scratch/world", "repository": ["/a", "/b"], "no_cache": true});
@@ -179,6 +212,9 @@ esac
     #[test]
     fn refuses_what_does_not_go_together() {
         let mut bench = crate::tests::bench::Bench::new();
-        assert_eq!(bench.failure(&MODULE, json!({"name": "x", "upgrade": true})), "parameters are mutually exclusive: name|upgrade");
+        assert_eq!(
+            bench.failure(&MODULE, json!({"name": "x", "upgrade": true})),
+            "parameters are mutually exclusive: name|upgrade"
+        );
     }
 }

@@ -87,17 +87,27 @@ module! {
 pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     validate_args(args)?;
     let options = options(args);
-    let names: Vec<String> = args.name.iter().flatten().map(|n| n.trim().to_string()).filter(|n| !n.is_empty()).collect();
+    let names: Vec<String> = args
+        .name
+        .iter()
+        .flatten()
+        .map(|n| n.trim().to_string())
+        .filter(|n| !n.is_empty())
+        .collect();
     let all = args.state == State::Latest && names.iter().any(|n| n == "*");
     if all && names.len() > 1 {
-        return Err(ModuleError::failed("unable to install additional packages when upgrading all installed packages"));
+        return Err(ModuleError::failed(
+            "unable to install additional packages when upgrading all installed packages",
+        ));
     }
     let upgrade = if all { UpgradeOf::Yes } else { args.upgrade };
     let update = args.update_cache.unwrap_or(args.cache_valid_time > 0);
-    let retries = Retries { times: args.update_cache_retries, longest: args.update_cache_retry_max_delay };
+    let retries =
+        Retries { times: args.update_cache_retries, longest: args.update_cache_retry_max_delay };
     let alone = names.is_empty() && args.deb.is_none() && upgrade == UpgradeOf::No;
     let mut packages = host.packages();
-    let updated = update && packages.fetch_lists(args.cache_valid_time, retries, &options, alone)?;
+    let updated =
+        update && packages.fetch_lists(args.cache_valid_time, retries, &options, alone)?;
     let mut output = match upgrade {
         UpgradeOf::No => None,
         UpgradeOf::Yes => packages.upgrade_apt(Upgrade::Safe, &options)?,
@@ -110,7 +120,11 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     let done = match args.state {
         State::Fixed => {
             let fixed = packages.fix_apt(&options)?;
-            let installed = if names.is_empty() { None } else { packages.converge_apt(&names, Wanted::Present, &options, updated)? };
+            let installed = if names.is_empty() {
+                None
+            } else {
+                packages.converge_apt(&names, Wanted::Present, &options, updated)?
+            };
             installed.or(fixed)
         }
         _ if names.is_empty() || all => None,
@@ -130,15 +144,16 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
         packages.clean_apt("clean", &options)?;
     }
     let fetched = packages.lists_fetched();
-    let mut outcome = Outcome::new().with("cache_updated", updated).with("cache_update_time", fetched);
+    let mut outcome =
+        Outcome::new().with("cache_updated", updated).with("cache_update_time", fetched);
     if let Some(prepared) = output.as_ref().and_then(|output| prepared(&output.text())) {
         outcome = outcome.with("_diff", Value::map([("prepared", Value::from(prepared))]));
     }
     Ok(said(host, outcome, output))
 }
 
-/// Extracts apt's summary for the diff from its stdout: from the first "The following …" line to the count of packages. `None` if there is
-/// none.
+/// Extracts apt's summary for the diff from its stdout: from the first "The following …" line to
+/// the count of packages. `None` if there is none.
 fn prepared(said: &str) -> Option<String> {
     let lines = said.lines().skip_while(|line| !line.starts_with("The following "));
     let mut kept: Vec<&str> = Vec::new();
@@ -153,7 +168,11 @@ fn prepared(said: &str) -> Option<String> {
 
 /// Refuses more than one of `deb`, `name` and `upgrade`.
 fn validate_args(args: &Args) -> Result<(), ModuleError> {
-    let given = [("deb", args.deb.is_some()), ("package", args.name.is_some()), ("upgrade", args.upgrade != UpgradeOf::No)];
+    let given = [
+        ("deb", args.deb.is_some()),
+        ("package", args.name.is_some()),
+        ("upgrade", args.upgrade != UpgradeOf::No),
+    ];
     if given.iter().filter(|(_, given)| *given).count() > 1 {
         return Err(ModuleError::failed("parameters are mutually exclusive: deb|package|upgrade"));
     }
@@ -173,7 +192,13 @@ fn options(args: &Args) -> AptOptions {
         flags.extend(given.then(|| flag.to_string()));
     }
     AptOptions {
-        dpkg_options: args.dpkg_options.split(',').map(str::trim).filter(|o| !o.is_empty()).map(str::to_string).collect(),
+        dpkg_options: args
+            .dpkg_options
+            .split(',')
+            .map(str::trim)
+            .filter(|o| !o.is_empty())
+            .map(str::to_string)
+            .collect(),
         install_recommends: args.install_recommends,
         default_release: args.default_release.clone(),
         flags,
@@ -185,12 +210,18 @@ fn options(args: &Args) -> AptOptions {
     }
 }
 
-/// Adds the package manager's stdout and stderr to the result if it ran. In a plan with package changes, marks them as unknown.
+/// Adds the package manager's stdout and stderr to the result if it ran. In a plan with package
+/// changes, marks them as unknown.
 pub(crate) fn said(host: &Host, outcome: Outcome, output: Option<Output>) -> Outcome {
     let Some(output) = output else {
         // A plan does not run the package manager, so its output is unknown.
-        let is_planned = !host.is_live() && host.changes().iter().any(|change| change.kind == "package");
-        return if is_planned { outcome.with_unknown("stdout").with_unknown("stderr") } else { outcome };
+        let is_planned =
+            !host.is_live() && host.changes().iter().any(|change| change.kind == "package");
+        return if is_planned {
+            outcome.with_unknown("stdout").with_unknown("stderr")
+        } else {
+            outcome
+        };
     };
     let mut outcome = outcome;
     outcome.returns.extend(crate::commands::command::texts(&output, true));
@@ -207,6 +238,9 @@ mod tests {
                     and 0 not upgraded.\nSetting up foo (1.0) ...\n";
         let told = "The following NEW packages will be installed:\n  foo\n0 upgraded, 1 newly installed, 0 to remove and 0 not upgraded.";
         assert_eq!(prepared(said).as_deref(), Some(told));
-        assert_eq!(prepared("0 upgraded, 0 newly installed, 0 to remove and 0 not upgraded.\n"), None);
+        assert_eq!(
+            prepared("0 upgraded, 0 newly installed, 0 to remove and 0 not upgraded.\n"),
+            None
+        );
     }
 }

@@ -74,7 +74,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut desired = args.desired();
     desired.mode = Some(desired.mode.unwrap_or(Mode::Bits(0o755)));
     let previous = installed_version(args, host, &path)?;
-    let mut outcome = Outcome::new().with("path", path.display().to_string()).with("previous_version", previous.clone());
+    let mut outcome = Outcome::new()
+        .with("path", path.display().to_string())
+        .with("previous_version", previous.clone());
     if args.version.is_some() && previous == args.version {
         host.files().converge(&path, &desired)?;
         return final_outcome(args, host, &path, outcome);
@@ -98,16 +100,26 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     final_outcome(args, host, &path, outcome)
 }
 
-/// Completes the result with the installed file's SHA-256, the wanted `version` and the file's attributes.
-fn final_outcome(args: &Args, host: &mut Host, path: &Path, outcome: Outcome) -> Result<Outcome, ModuleError> {
+/// Completes the result with the installed file's SHA-256, the wanted `version` and the file's
+/// attributes.
+fn final_outcome(
+    args: &Args,
+    host: &mut Host,
+    path: &Path,
+    outcome: Outcome,
+) -> Result<Outcome, ModuleError> {
     // Hashing a large program is slow, so skip it if the result is unused.
     let digest = if host.unseen { None } else { host.files().digest(path, "sha256")? };
     host.describe(path, outcome.with("checksum", digest).with("version", args.version.clone()))
 }
 
-/// Runs the installed program and parses its version from the output. `None` if the task gives no `version`, or the program is missing,
-/// does not start or prints none.
-fn installed_version(args: &Args, host: &mut Host, path: &Path) -> Result<Option<String>, ModuleError> {
+/// Runs the installed program and parses its version from the output. `None` if the task gives no
+/// `version`, or the program is missing, does not start or prints none.
+fn installed_version(
+    args: &Args,
+    host: &mut Host,
+    path: &Path,
+) -> Result<Option<String>, ModuleError> {
     let Some(version) = &args.version else {
         return Ok(None);
     };
@@ -115,11 +127,13 @@ fn installed_version(args: &Args, host: &mut Host, path: &Path) -> Result<Option
         Some(regex) => regex.clone(),
         None => r"(?<![\w.])[vV]?(\d+(?:\.\d+)+(?:[-+.~]\w+)*)".to_string(),
     };
-    let pattern = Pattern::new(&source, Flags { multiline: true, ..Flags::default() }).map_err(ModuleError::failed)?;
+    let pattern = Pattern::new(&source, Flags { multiline: true, ..Flags::default() })
+        .map_err(ModuleError::failed)?;
     if host.files().stat_followed(path)?.is_none() {
         return Ok(None);
     }
-    let argv = std::iter::once(path.display().to_string()).chain(args.version_command.iter().cloned());
+    let argv =
+        std::iter::once(path.display().to_string()).chain(args.version_command.iter().cloned());
     let command = Command { timeout: Some(Duration::from_secs(20)), ..Command::new(argv) };
     // A program that fails to start has no version, so it is replaced.
     let Ok(output) = host.query(&command) else {
@@ -128,32 +142,57 @@ fn installed_version(args: &Args, host: &mut Host, path: &Path) -> Result<Option
     let said = output.text() + "\n" + &output.errors();
     // Accept the desired version if it appears as a word anywhere in the output.
     let word = format!(r"(?<![\w.])[vV]?{}(?![\w.])", fancy_regex::escape(version));
-    if args.version_regex.is_none() && Pattern::new(&word, Flags::default()).is_ok_and(|word| word.found(&said)) {
+    if args.version_regex.is_none()
+        && Pattern::new(&word, Flags::default()).is_ok_and(|word| word.found(&said))
+    {
         return Ok(Some(version.clone()));
     }
-    let found = pattern.search(&said).and_then(|captures| captures.get(1).or_else(|| captures.get(0)));
+    let found =
+        pattern.search(&said).and_then(|captures| captures.get(1).or_else(|| captures.get(0)));
     Ok(found.map(|version| version.as_str().trim().to_string()))
 }
 
 /// Returns the source's URL or file name for messages. A password in it is not yet redacted.
 fn source(args: &Args) -> &str {
-    args.url.as_deref().or(args.src.as_deref()).or(args.source_name.as_deref()).unwrap_or("the program")
+    args.url
+        .as_deref()
+        .or(args.src.as_deref())
+        .or(args.source_name.as_deref())
+        .unwrap_or("the program")
 }
 
-/// Returns the source's content: sent by the controller, downloaded from `url`, or read from `src` on the host.
+/// Returns the source's content: sent by the controller, downloaded from `url`, or read from `src`
+/// on the host.
 fn bytes(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleError> {
     match (&args.blob, &args.url, &args.src) {
-        (_, Some(_), Some(_)) => Err(ModuleError::failed("`src` and `url` exclude each other: give one of them")),
+        (_, Some(_), Some(_)) => {
+            Err(ModuleError::failed("`src` and `url` exclude each other: give one of them"))
+        }
         (Some(hash), ..) => host.content(hash),
         (None, Some(url), None) => {
-            let headers = args.headers.iter().flatten().map(|(name, value)| (name.to_string(), value.to_string())).collect();
+            let headers = args
+                .headers
+                .iter()
+                .flatten()
+                .map(|(name, value)| (name.to_string(), value.to_string()))
+                .collect();
             let timeout = Duration::from_secs(args.timeout);
-            let answer = host.fetch(&Request { validate_certs: args.validate_certs, timeout, headers, ..Request::get(url) })?;
+            let answer = host.fetch(&Request {
+                validate_certs: args.validate_certs,
+                timeout,
+                headers,
+                ..Request::get(url)
+            })?;
             match answer.status {
                 None | Some(200..300) => Ok(answer.body),
                 Some(status) => {
-                    let message = format!("{} cannot be downloaded: {status} {}", without_password(url), answer.reason);
-                    Err(host.premature(Failure::new(message).with("status_code", i64::from(status))))
+                    let message = format!(
+                        "{} cannot be downloaded: {status} {}",
+                        without_password(url),
+                        answer.reason
+                    );
+                    Err(host
+                        .premature(Failure::new(message).with("status_code", i64::from(status))))
                 }
             }
         }
@@ -161,43 +200,72 @@ fn bytes(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleError> {
             let missing = || ModuleError::failed(format!("{src} does not exist on the host"));
             host.files().bulk(Path::new(src))?.ok_or_else(missing)
         }
-        (None, None, Some(src)) => Err(ModuleError::failed(format!("{src} was not sent to the host"))),
+        (None, None, Some(src)) => {
+            Err(ModuleError::failed(format!("{src} was not sent to the host")))
+        }
         (None, None, None) => Err(ModuleError::failed("`binary` needs `src` or `url`")),
     }
 }
 
 /// Returns the program's content, extracted from its archive or decompressed.
-fn program(args: &Args, host: &mut Host, bytes: LargeContent, path: &Path) -> Result<LargeContent, ModuleError> {
+fn program(
+    args: &Args,
+    host: &mut Host,
+    bytes: LargeContent,
+    path: &Path,
+) -> Result<LargeContent, ModuleError> {
     let what = without_password(source(args));
     match unpack(bytes, &what, host)? {
         Unpacked::File(_) if args.member.is_some() => {
-            Err(Failure::new(format!("{what} is not an archive, so it has no members")).hint("leave out `member`").into())
+            Err(Failure::new(format!("{what} is not an archive, so it has no members"))
+                .hint("leave out `member`")
+                .into())
         }
         Unpacked::File(program) => Ok(program),
         Unpacked::Archive(archive) => select_member(args, archive, path, &what),
     }
 }
 
-/// Returns the content of the archive's file that matches `member`, or else has the program's name. Fails unless there is exactly one.
-fn select_member(args: &Args, archive: Archive, path: &Path, what: &str) -> Result<LargeContent, ModuleError> {
-    let name = args.name.clone().or_else(|| path.file_name().map(|name| name.to_string_lossy().into_owned())).unwrap_or_default();
+/// Returns the content of the archive's file that matches `member`, or else has the program's name.
+/// Fails unless there is exactly one.
+fn select_member(
+    args: &Args,
+    archive: Archive,
+    path: &Path,
+    what: &str,
+) -> Result<LargeContent, ModuleError> {
+    let name = args
+        .name
+        .clone()
+        .or_else(|| path.file_name().map(|name| name.to_string_lossy().into_owned()))
+        .unwrap_or_default();
     let fits = |member: &Member| match &args.member {
-        Some(pattern) => wildcard::matches(pattern.trim_start_matches("./"), &member.path.display().to_string()),
+        Some(pattern) => {
+            wildcard::matches(pattern.trim_start_matches("./"), &member.path.display().to_string())
+        }
         None => member.path.file_name().is_some_and(|file| file.to_string_lossy() == name),
     };
     let files = |member: &&Member| matches!(member.kind, Kind::File(_));
-    let found: Vec<&Member> = archive.members.iter().filter(files).filter(|member| fits(member)).collect();
+    let found: Vec<&Member> =
+        archive.members.iter().filter(files).filter(|member| fits(member)).collect();
     match found.as_slice() {
         [Member { kind: Kind::File(content), .. }] => Ok(content.clone()),
         several => {
-            let named = if several.is_empty() { archive.members.iter().filter(files).collect() } else { several.to_vec() };
-            let names: Vec<String> = named.iter().take(8).map(|member| member.path.display().to_string()).collect();
+            let named = if several.is_empty() {
+                archive.members.iter().filter(files).collect()
+            } else {
+                several.to_vec()
+            };
+            let names: Vec<String> =
+                named.iter().take(8).map(|member| member.path.display().to_string()).collect();
             let looked = args.member.clone().unwrap_or(name);
             let message = match several.len() {
                 0 => format!("{what} holds no file {looked}"),
                 n => format!("{what} holds {n} files {looked}"),
             };
-            Err(Failure::new(message).hint(format!("name one with `member`: {}", names.join(", "))).into())
+            Err(Failure::new(message)
+                .hint(format!("name one with `member`: {}", names.join(", ")))
+                .into())
         }
     }
 }
@@ -211,17 +279,39 @@ mod tests {
     #[test]
     fn installs_out_of_archives() {
         let mut bench = Bench::new();
-        let tar = tarball(&[("x-1.0/", "", 0o755), ("x-1.0/x", "program", 0o644), ("x-1.0/doc/y", "text", 0o644)]);
+        let tar = tarball(&[
+            ("x-1.0/", "", 0o755),
+            ("x-1.0/x", "program", 0o644),
+            ("x-1.0/doc/y", "text", 0o644),
+        ]);
         let blob = bench.blob(&tar);
-        let (outcome, _) = bench.law(&MODULE, json!({"path": "/scratch/bin/x", "_blob": blob, "src": "x.tar"}));
-        assert_eq!((bench.read("bin/x").as_deref(), returned(&outcome, "mode")), (Some("program"), "0755".into()));
-        bench.law(&MODULE, json!({"path": "/scratch/bin/z", "_blob": blob, "member": "*/doc/*", "mode": "0700"}));
+        let (outcome, _) =
+            bench.law(&MODULE, json!({"path": "/scratch/bin/x", "_blob": blob, "src": "x.tar"}));
+        assert_eq!(
+            (bench.read("bin/x").as_deref(), returned(&outcome, "mode")),
+            (Some("program"), "0755".into())
+        );
+        bench.law(
+            &MODULE,
+            json!({"path": "/scratch/bin/z", "_blob": blob, "member": "*/doc/*", "mode": "0700"}),
+        );
         assert_eq!(bench.read("bin/z").as_deref(), Some("text"));
         std::os::unix::fs::symlink("bin/z", bench.path("tool")).expect("made");
         bench.law(&MODULE, json!({"path": "/scratch/tool", "_blob": blob, "member": "*/x"}));
-        assert_eq!((bench.read("bin/z").as_deref(), bench.path("tool").is_symlink()), (Some("program"), true));
-        assert!(bench.failure(&MODULE, json!({"path": "/scratch/q", "_blob": blob})).ends_with("holds no file q"));
-        assert!(bench.failure(&MODULE, json!({"path": "/scratch/q", "_blob": blob, "member": "*"})).contains("holds 2 files"));
+        assert_eq!(
+            (bench.read("bin/z").as_deref(), bench.path("tool").is_symlink()),
+            (Some("program"), true)
+        );
+        assert!(
+            bench
+                .failure(&MODULE, json!({"path": "/scratch/q", "_blob": blob}))
+                .ends_with("holds no file q")
+        );
+        assert!(
+            bench
+                .failure(&MODULE, json!({"path": "/scratch/q", "_blob": blob, "member": "*"}))
+                .contains("holds 2 files")
+        );
         assert!(
             bench
                 .failure(&MODULE, json!({"path": "/scratch/q", "_blob": blob, "checksum": format!("sha256:{}", "0".repeat(64))}))
@@ -232,7 +322,8 @@ mod tests {
 
     #[test]
     fn asks_the_installed_program_first() {
-        let script = |version: &str| format!("#!/bin/sh\necho tool version v{version} built today\n");
+        let script =
+            |version: &str| format!("#!/bin/sh\necho tool version v{version} built today\n");
         let new = script("1.10.0");
         let server = Server::start(&[("/tool", "200 OK", &new)]);
         let mut bench = Bench::new();
@@ -242,16 +333,26 @@ mod tests {
         assert_eq!(server.seen().len(), 2);
         bench.write("tool", script("1.1"));
         let (outcome, _) = bench.apply(&MODULE, args);
-        assert_eq!((returned(&outcome, "previous_version"), returned(&outcome, "version")), ("1.1".into(), "1.10.0".into()));
+        assert_eq!(
+            (returned(&outcome, "previous_version"), returned(&outcome, "version")),
+            ("1.1".into(), "1.10.0".into())
+        );
         assert_eq!(bench.read("tool"), Some(new.clone()));
-        let odd = json!({"path": "/scratch/tool", "url": format!("{}/tool", server.url), "version": "3"});
+        let odd =
+            json!({"path": "/scratch/tool", "url": format!("{}/tool", server.url), "version": "3"});
         let (outcome, changes) = bench.apply(&MODULE, odd);
-        assert!(changes.is_empty() && outcome.warnings[0].contains("says 1.10.0, not 3"), "{:?}", outcome.warnings);
+        assert!(
+            changes.is_empty() && outcome.warnings[0].contains("says 1.10.0, not 3"),
+            "{:?}",
+            outcome.warnings
+        );
     }
 
     #[test]
     fn versions_in_a_programs_own_words() {
-        let script = |version: &str| format!("#!/bin/sh\n[ \"$1\" = about ] && echo release {version} of 2020.1\n");
+        let script = |version: &str| {
+            format!("#!/bin/sh\n[ \"$1\" = about ] && echo release {version} of 2020.1\n")
+        };
         let new = script("7");
         let server = Server::start(&[("/tool", "200 OK", &new)]);
         let mut bench = Bench::new();

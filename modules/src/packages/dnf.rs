@@ -93,18 +93,27 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     let (names, options) = (args.name.as_deref().unwrap_or_default(), options(args));
     let mut packages = host.packages();
     if let Some(what) = &args.list {
-        return Ok(Outcome::new().with("msg", "").with("results", packages.list_dnf(manager, what, &options)?));
+        return Ok(Outcome::new()
+            .with("msg", "")
+            .with("results", packages.list_dnf(manager, what, &options)?));
     }
     if args.update_cache {
         packages.fetch_lists_with(&Program::new(manager, options.flags.clone()))?;
         if names.is_empty() && !args.autoremove {
-            return Ok(Outcome::new().with("msg", "Cache updated").with("results", Vec::<Value>::new()).with("rc", 0));
+            return Ok(Outcome::new()
+                .with("msg", "Cache updated")
+                .with("results", Vec::<Value>::new())
+                .with("rc", 0));
         }
     }
     let state = args.state.unwrap_or(if args.autoremove { State::Absent } else { State::Present });
     let done = match state {
-        State::Latest if names.iter().any(|name| name == "*") => packages.upgrade_dnf(manager, names, &options)?,
-        State::Absent if names.is_empty() && args.autoremove => packages.autoremove_dnf(manager, &options)?,
+        State::Latest if names.iter().any(|name| name == "*") => {
+            packages.upgrade_dnf(manager, names, &options)?
+        }
+        State::Absent if names.is_empty() && args.autoremove => {
+            packages.autoremove_dnf(manager, &options)?
+        }
         _ => packages.converge_dnf(manager, names, state.wanted(), &options)?,
     };
     let message = if host.changed() { "" } else { "Nothing to do" };
@@ -116,19 +125,26 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
 fn validate_args(args: &Args) -> Result<(), ModuleError> {
     let apart = [
         ("best|nobest", args.best.is_some() && args.nobest.is_some()),
-        ("name|list", args.name.as_ref().is_some_and(|names| !names.is_empty()) && args.list.is_some()),
+        (
+            "name|list",
+            args.name.as_ref().is_some_and(|names| !names.is_empty()) && args.list.is_some(),
+        ),
         ("autoremove|list", args.autoremove && args.list.is_some()),
         ("('use', 'use_backend')", args.backend.is_some() && args.older.is_some()),
     ];
     match apart.iter().find(|(_, both)| *both) {
-        Some((names, _)) => Err(ModuleError::failed(format!("parameters are mutually exclusive: {names}"))),
+        Some((names, _)) => {
+            Err(ModuleError::failed(format!("parameters are mutually exclusive: {names}")))
+        }
         None => Ok(()),
     }
 }
 
-/// Returns dnf if the host has it, else yum, whatever other package managers it has; fails if it has neither.
+/// Returns dnf if the host has it, else yum, whatever other package managers it has; fails if it
+/// has neither.
 fn manager(host: &Host) -> Result<Manager, ModuleError> {
-    let found = [Manager::Dnf, Manager::Yum].into_iter().find(|manager| host.has_program(manager.name()));
+    let found =
+        [Manager::Dnf, Manager::Yum].into_iter().find(|manager| host.has_program(manager.name()));
     found.ok_or_else(|| {
         let failure = Failure::new("this host has neither dnf nor yum");
         failure.hint("use the module `package`, which takes what the host has").into()
@@ -146,7 +162,11 @@ fn options(args: &Args) -> DnfOptions {
     ] {
         flags.extend(values.iter().flatten().map(|v| format!("--{name}={v}")));
     }
-    for (name, value) in [("releasever", &args.releasever), ("config", &args.conf_file), ("disableexcludes", &args.disable_excludes)] {
+    for (name, value) in [
+        ("releasever", &args.releasever),
+        ("config", &args.conf_file),
+        ("disableexcludes", &args.disable_excludes),
+    ] {
         flags.extend(value.iter().map(|v| format!("--{name}={v}")));
     }
     let from_web = args.name.iter().flatten().any(|name| name.contains("://"));
@@ -172,7 +192,11 @@ fn options(args: &Args) -> DnfOptions {
         root: (args.installroot != "/").then(|| args.installroot.clone()),
         allow_downgrade: args.allow_downgrade,
         only_upgrade: args.update_only && args.state == Some(State::Latest),
-        minimal: minimal.iter().filter(|(given, _)| *given).map(|(_, flag)| (*flag).to_string()).collect(),
+        minimal: minimal
+            .iter()
+            .filter(|(given, _)| *given)
+            .map(|(_, flag)| (*flag).to_string())
+            .collect(),
         download: args.download_only.then(|| args.download_dir.clone().unwrap_or_default()),
     }
 }
@@ -185,7 +209,10 @@ mod tests {
     #[test]
     fn one_backend_is_enough() {
         let mut bench = crate::tests::bench::Bench::new();
-        let message = bench.failure(&MODULE, serde_json::json!({"name": "at", "use": "dnf", "use_backend": "dnf"}));
+        let message = bench.failure(
+            &MODULE,
+            serde_json::json!({"name": "at", "use": "dnf", "use_backend": "dnf"}),
+        );
         assert_eq!(message, "parameters are mutually exclusive: ('use', 'use_backend')");
     }
 
@@ -193,6 +220,9 @@ mod tests {
     fn options_of_dnf() {
         let json = serde_json::json!({"name": "x", "enablerepo": "a,b", "install_weak_deps": false, "releasever": 9});
         let args = Args::parse("dnf", Value::from_json(&json).as_map().unwrap()).unwrap();
-        assert_eq!(options(&args).flags[..3], ["--enablerepo=a", "--enablerepo=b", "--releasever=9"]);
+        assert_eq!(
+            options(&args).flags[..3],
+            ["--enablerepo=a", "--enablerepo=b", "--releasever=9"]
+        );
     }
 }

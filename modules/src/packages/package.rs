@@ -58,7 +58,8 @@ fn declared() -> &'static [Argument] {
     &ALL
 }
 
-/// Merges the declared arguments of all package managers' modules into one list, with `use` added and none required.
+/// Merges the declared arguments of all package managers' modules into one list, with `use` added
+/// and none required.
 fn together() -> Vec<Argument> {
     let mut all = vec![Argument {
         name: "use",
@@ -67,7 +68,9 @@ fn together() -> Vec<Argument> {
         required: false,
         default: Some("auto"),
         choices: &[],
-        doc: page("The module of the package manager; by default that of the one that the host has."),
+        doc: page(
+            "The module of the package manager; by default that of the one that the host has.",
+        ),
     }];
     for argument in Common::declared()
         .iter()
@@ -105,8 +108,10 @@ fn check(given: &Map) -> Result<(), ArgumentError> {
 
 fn converge(given: &Map, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut rest = given.clone();
-    let wanted =
-        rest.shift_remove(&Value::str("use")).filter(|v| !matches!(v, Value::Null)).map_or_else(|| "auto".to_string(), |v| v.to_string());
+    let wanted = rest
+        .shift_remove(&Value::str("use"))
+        .filter(|v| !matches!(v, Value::Null))
+        .map_or_else(|| "auto".to_string(), |v| v.to_string());
     let manager = match wanted.rsplit('.').next().unwrap_or_default() {
         "auto" => Manager::detect().ok_or_else(|| {
             Failure::new("Could not detect which package manager to use. Try gathering facts or setting the \"use\" option.")
@@ -125,7 +130,9 @@ fn converge(given: &Map, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     match manager {
         Manager::Apt => converge_with("apt", &rest, host, crate::packages::apt::converge),
-        Manager::Dnf | Manager::Yum => converge_with("dnf", &rest, host, crate::packages::dnf::converge),
+        Manager::Dnf | Manager::Yum => {
+            converge_with("dnf", &rest, host, crate::packages::dnf::converge)
+        }
         Manager::Zypper => converge_with("zypper", &rest, host, crate::packages::zypper::converge),
         Manager::Apk => converge_with("apk", &rest, host, crate::packages::apk::converge),
         Manager::Pacman => converge_with("pacman", &rest, host, crate::packages::pacman::converge),
@@ -147,15 +154,23 @@ mod tests {
 
     #[test]
     fn it_may_only_fetch_lists() {
-        let given = |json: serde_json::Value| protocol::value::Value::from_json(&json).as_map().cloned().unwrap();
+        let given = |json: serde_json::Value| {
+            protocol::value::Value::from_json(&json).as_map().cloned().unwrap()
+        };
         assert!(check(&given(json!({"update_cache": true}))).is_ok());
-        assert_eq!(check(&given(json!({"state": "latest"}))).unwrap_err().message, "`package` needs the argument `name`");
+        assert_eq!(
+            check(&given(json!({"state": "latest"}))).unwrap_err().message,
+            "`package` needs the argument `name`"
+        );
     }
 
     #[test]
     fn the_own_module_refuses_what_it_does_not_know() {
         let mut bench = Bench::new();
-        let message = bench.failure(&MODULE, json!({"name": "x", "use": "ansible.builtin.apt", "enablerepo": "y"}));
+        let message = bench.failure(
+            &MODULE,
+            json!({"name": "x", "use": "ansible.builtin.apt", "enablerepo": "y"}),
+        );
         assert_eq!(message, "`apt` has no argument `enablerepo`");
     }
 }

@@ -55,10 +55,13 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     }
     let executable = args.executable.display().to_string();
     if !args.executable.is_absolute() && !host.has_program(&executable) {
-        return Err(host.missing_program(&executable, "the module `package` takes what the host has"));
+        return Err(
+            host.missing_program(&executable, "the module `package` takes what the host has")
+        );
     }
     let words = |text: &str| text.split_whitespace().map(str::to_string).collect::<Vec<_>>();
-    let program = Program { executable: Some(executable), ..Program::new(Manager::Pacman, Vec::new()) };
+    let program =
+        Program { executable: Some(executable), ..Program::new(Manager::Pacman, Vec::new()) };
     let mut packages = host.packages();
     if update {
         let again = args.force.then(|| "--refresh".to_string());
@@ -70,8 +73,14 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
             let mut of_command = words(&args.extra_args);
             if args.state == State::Absent {
                 // Pass `--nodeps` twice; with only one, pacman still checks for dependents.
-                let flags = [(args.force, "--nodeps"), (args.force, "--nodeps"), (args.remove_nosave, "--nosave")];
-                of_command.extend(flags.into_iter().filter(|(given, _)| *given).map(|(_, flag)| flag.to_string()));
+                let flags = [
+                    (args.force, "--nodeps"),
+                    (args.force, "--nodeps"),
+                    (args.remove_nosave, "--nosave"),
+                ];
+                of_command.extend(
+                    flags.into_iter().filter(|(given, _)| *given).map(|(_, flag)| flag.to_string()),
+                );
             }
             let reason = args.reason.filter(|_| args.state != State::Absent);
             let named = match (reason, args.reason_for) {
@@ -79,14 +88,25 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
                 (_, ReasonFor::All) => names.clone(),
                 (_, ReasonFor::New) => packages.missing(&program, names)?,
             };
-            let output = packages.converge_with(&Program { of_command, ..program.clone() }, names, args.state.wanted())?;
+            let output = packages.converge_with(
+                &Program { of_command, ..program.clone() },
+                names,
+                args.state.wanted(),
+            )?;
             if let Some(reason) = reason {
                 let flag = if reason == Reason::Explicit { "--asexplicit" } else { "--asdeps" };
-                packages.keep_as(&program, &named, reason.word(), |host| explicit(&program, host), &["-D", flag])?;
+                packages.keep_as(
+                    &program,
+                    &named,
+                    reason.word(),
+                    |host| explicit(&program, host),
+                    &["-D", flag],
+                )?;
             }
             output
         }
-        None if args.upgrade => packages.upgrade_with(&Program { of_command: words(&args.upgrade_extra_args), ..program })?,
+        None if args.upgrade => packages
+            .upgrade_with(&Program { of_command: words(&args.upgrade_extra_args), ..program })?,
         None => None,
     };
     Ok(said(host, Outcome::new(), output))
@@ -94,7 +114,8 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
 
 /// Returns the explicitly installed packages (`pacman -Qqe`).
 fn explicit(program: &Program, host: &mut Host) -> Result<Vec<String>, ModuleError> {
-    let output = host.query(&Command::new([program.executable.as_deref().unwrap_or("pacman"), "-Qqe"]))?;
+    let output =
+        host.query(&Command::new([program.executable.as_deref().unwrap_or("pacman"), "-Qqe"]))?;
     Ok(output.text().lines().map(String::from).collect())
 }
 
@@ -137,10 +158,16 @@ esac
                 let ran = bench.run(live, &MODULE, args.clone());
                 ran.result.expect("it works");
                 bench.host.forget();
-                let line = |change: &protocol::change::Change| format!("{} {}", change.name, change.fields[0].name);
+                let line = |change: &protocol::change::Change| {
+                    format!("{} {}", change.name, change.fields[0].name)
+                };
                 ran.changes.iter().map(line).collect::<Vec<_>>().join(", ")
             });
-            assert_eq!((&changes[0], changes[2].as_str()), (&changes[1], ""), "the plan is what happens, once: {args}");
+            assert_eq!(
+                (&changes[0], changes[2].as_str()),
+                (&changes[1], ""),
+                "the plan is what happens, once: {args}"
+            );
             let said = bench.read("other/said").unwrap();
             let done: Vec<&str> = said.lines().filter(|line| !line.contains("-Q")).collect();
             (changes[0].clone(), done.join("; "))
@@ -148,7 +175,10 @@ esac
         let expect = |changes: &str, said: &str| (changes.to_string(), said.to_string());
         assert_eq!(
             told(json!({"name": ["old", "a"], "reason": "dependency", "extra_args": "--asked"})),
-            expect("a version, a reason", "--noconfirm -S --needed --noprogressbar --asked a; --noconfirm -D --asdeps a")
+            expect(
+                "a version, a reason",
+                "--noconfirm -S --needed --noprogressbar --asked a; --noconfirm -D --asdeps a"
+            )
         );
         assert_eq!(
             told(json!({"name": ["old", "a"], "reason": "dependency", "reason_for": "all"})),
@@ -162,8 +192,16 @@ esac
             told(json!({"name": "a", "state": "absent", "force": true, "remove_nosave": true})),
             expect("a version", "--noconfirm -R --noprogressbar --nodeps --nodeps --nosave a")
         );
-        assert_eq!(told(json!({"upgrade": true, "upgrade_extra_args": "--asked"})), expect("old version", "--noconfirm -Su --asked"));
+        assert_eq!(
+            told(json!({"upgrade": true, "upgrade_extra_args": "--asked"})),
+            expect("old version", "--noconfirm -Su --asked")
+        );
         let twice = "--noconfirm --asked --refresh -Sy; --noconfirm --asked --refresh -Sy";
-        assert_eq!(told(json!({"update_cache": true, "update_cache_extra_args": "--asked", "force": true})), expect("", twice));
+        assert_eq!(
+            told(
+                json!({"update_cache": true, "update_cache_extra_args": "--asked", "force": true})
+            ),
+            expect("", twice)
+        );
     }
 }

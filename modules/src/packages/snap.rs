@@ -43,7 +43,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("snap") {
         return Err(host.missing_program("snap", "install the package `snapd`"));
     }
-    let listed = host.query(&Command::new(["snap", "list"]))?.require("snap cannot list what is installed")?.text();
+    let listed = host
+        .query(&Command::new(["snap", "list"]))?
+        .require("snap cannot list what is installed")?
+        .text();
     let (mut installed, mut removed, mut options) = (Vec::new(), Vec::new(), Vec::new());
     for given in &args.name {
         let name = snap_name(given);
@@ -67,7 +70,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         let mut change = Change::new(action, KIND, name);
         for field in ["channel", "state"] {
-            let [is, shall] = [&before, &after].map(|all| all.get(field).cloned().unwrap_or_default());
+            let [is, shall] =
+                [&before, &after].map(|all| all.get(field).cloned().unwrap_or_default());
             if is != shall {
                 change = change.field(field, is, shall);
             }
@@ -77,12 +81,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let mut outcome = Outcome::new();
     for (name, list) in [("snaps_installed", installed), ("snaps_removed", removed)] {
-        outcome = if list.is_empty() { outcome } else { outcome.with(name, Value::list(list.into_iter().map(Value::str))) };
+        outcome = if list.is_empty() {
+            outcome
+        } else {
+            outcome.with(name, Value::list(list.into_iter().map(Value::str)))
+        };
     }
     Ok(if options.is_empty() { outcome } else { outcome.with("options_changed", options) })
 }
 
-/// Returns the snap's name, taking it from the file name if `given` is a path like `NAME_REVISION.snap`.
+/// Returns the snap's name, taking it from the file name if `given` is a path like
+/// `NAME_REVISION.snap`.
 fn snap_name(given: &str) -> &str {
     let file = given.strip_suffix(".snap").map(|path| path.rsplit('/').next().unwrap_or(path));
     file.map_or(given, |file| file.split('_').next().unwrap_or(file))
@@ -93,20 +102,29 @@ fn snap_name(given: &str) -> &str {
 fn parse(listed: &str, name: &str) -> Value {
     // The columns are name, version, revision, channel, publisher and notes.
     let words = listed.lines().skip(1).map(|line| line.split_whitespace().collect::<Vec<_>>());
-    let Some(words) = words.into_iter().find(|words| words.first() == Some(&name)) else { return Value::Null };
-    let disabled = words.last().is_some_and(|notes| notes.split(',').any(|note| note == "disabled"));
+    let Some(words) = words.into_iter().find(|words| words.first() == Some(&name)) else {
+        return Value::Null;
+    };
+    let disabled =
+        words.last().is_some_and(|notes| notes.split(',').any(|note| note == "disabled"));
     state(words.get(3).copied().unwrap_or_default(), !disabled)
 }
 
 /// Builds the map of an installed snap's `channel` and `state`, `enabled` or `disabled`.
 fn state(channel: &str, enabled: bool) -> Value {
-    Value::map([("channel", Value::str(channel)), ("state", Value::str(if enabled { "enabled" } else { "disabled" }))])
+    Value::map([
+        ("channel", Value::str(channel)),
+        ("state", Value::str(if enabled { "enabled" } else { "disabled" })),
+    ])
 }
 
-/// Returns the `snap` command that brings one snap into the wanted state, and its state afterwards; `None` if nothing is to do.
+/// Returns the `snap` command that brings one snap into the wanted state, and its state afterwards;
+/// `None` if nothing is to do.
 fn step(args: &Args, given: &str, before: &Value) -> Result<Option<(Command, Value)>, ModuleError> {
     let name = snap_name(given);
-    let channel = args.channel.as_ref().map(|channel| if channel.contains('/') { channel.clone() } else { format!("latest/{channel}") });
+    let channel = args.channel.as_ref().map(|channel| {
+        if channel.contains('/') { channel.clone() } else { format!("latest/{channel}") }
+    });
     let is = |field: &str| before.get(field).and_then(Value::as_str).unwrap_or_default();
     let mut argv = vec!["snap".to_string()];
     let after = match (args.state, before) {
@@ -115,7 +133,9 @@ fn step(args: &Args, given: &str, before: &Value) -> Result<Option<(Command, Val
             argv.push("remove".into());
             Value::Null
         }
-        (State::Enabled | State::Disabled, Value::Null) => return Err(ModuleError::failed(format!("the snap {name} is not installed"))),
+        (State::Enabled | State::Disabled, Value::Null) => {
+            return Err(ModuleError::failed(format!("the snap {name} is not installed")));
+        }
         (State::Enabled | State::Disabled, _) => {
             if is("state") == args.state.word() {
                 return Ok(None);
@@ -136,7 +156,10 @@ fn step(args: &Args, given: &str, before: &Value) -> Result<Option<(Command, Val
             state(channel.as_deref().unwrap_or("latest/stable"), enabled)
         }
     };
-    argv.push(if args.state == State::Present && *before == Value::Null { given } else { name }.to_string());
+    argv.push(
+        if args.state == State::Present && *before == Value::Null { given } else { name }
+            .to_string(),
+    );
     Ok(Some((Command::new(argv), after)))
 }
 
@@ -144,7 +167,9 @@ fn step(args: &Args, given: &str, before: &Value) -> Result<Option<(Command, Val
 fn set_options(args: &Args, name: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let mut wanted = Vec::new();
     for option in &args.options {
-        let (key, value) = option.split_once('=').ok_or_else(|| ModuleError::failed(format!("options: {option:?} is not `key=value`")))?;
+        let (key, value) = option.split_once('=').ok_or_else(|| {
+            ModuleError::failed(format!("options: {option:?} is not `key=value`"))
+        })?;
         match key.split_once(':') {
             Some((other, _)) if other != name => {}
             Some((_, key)) => wanted.push((key, value)),
@@ -159,10 +184,19 @@ fn set_options(args: &Args, name: &str, host: &mut Host) -> Result<Vec<String>, 
         // A snap that this plan would install has no options yet, and `snap get` fails if there are
         // none.
         None if !host.is_settled(KIND, name) => Json::Null,
-        None => serde_json::from_slice(&host.query(&Command::new(["snap", "get", "-d", name]))?.stdout).unwrap_or_default(),
+        None => {
+            serde_json::from_slice(&host.query(&Command::new(["snap", "get", "-d", name]))?.stdout)
+                .unwrap_or_default()
+        }
     };
-    let is = |key: &str| known.get(key).or_else(|| key.split('.').try_fold(&known, |json, part| json.get(part))).map(words);
-    let missing: Vec<(&str, &str)> = wanted.into_iter().filter(|(key, value)| is(key).as_deref() != Some(value)).collect();
+    let is = |key: &str| {
+        known
+            .get(key)
+            .or_else(|| key.split('.').try_fold(&known, |json, part| json.get(part)))
+            .map(words)
+    };
+    let missing: Vec<(&str, &str)> =
+        wanted.into_iter().filter(|(key, value)| is(key).as_deref() != Some(value)).collect();
     if missing.is_empty() {
         return Ok(Vec::new());
     }
@@ -171,7 +205,8 @@ fn set_options(args: &Args, name: &str, host: &mut Host) -> Result<Vec<String>, 
         change = change.field(key, is(key).map_or(Value::Null, Value::from), *value);
     }
     let set = missing.iter().map(|(key, value)| format!("{key}={value}"));
-    let command = Command::new(["snap".to_string(), "set".into(), name.into()].into_iter().chain(set));
+    let command =
+        Command::new(["snap".to_string(), "set".into(), name.into()].into_iter().chain(set));
     let mut becomes = Value::from_json(&known).as_map().cloned().unwrap_or_else(Map::default);
     becomes.extend(missing.iter().map(|(key, value)| (Value::str(key), Value::str(value))));
     host.make_so(change, becomes.into(), |host| host.carry_out_quietly(&[command]))?;
@@ -202,7 +237,10 @@ code         5c3e652f   152    latest/stable    vscode✓     classic
     fn what_is_told_to_snap() {
         for (given, told) in [
             (json!({"name": "hello-world"}), ""),
-            (json!({"name": "hello-world", "channel": "edge"}), "snap refresh --channel=latest/edge hello-world"),
+            (
+                json!({"name": "hello-world", "channel": "edge"}),
+                "snap refresh --channel=latest/edge hello-world",
+            ),
             (json!({"name": "hello-world", "channel": "stable"}), ""),
             (json!({"name": "hello-world", "state": "disabled"}), "snap disable hello-world"),
             (json!({"name": "lxd", "state": "disabled"}), ""),
@@ -210,14 +248,26 @@ code         5c3e652f   152    latest/stable    vscode✓     classic
             (json!({"name": "code", "state": "absent"}), "snap remove code"),
             (json!({"name": "none", "state": "absent"}), ""),
             (json!({"name": "none", "classic": true}), "snap install --classic none"),
-            (json!({"name": "/root/none_12.snap", "dangerous": true}), "snap install --dangerous /root/none_12.snap"),
+            (
+                json!({"name": "/root/none_12.snap", "dangerous": true}),
+                "snap install --dangerous /root/none_12.snap",
+            ),
             (json!({"name": "/root/hello-world_29.snap"}), ""),
         ] {
             let args = Args::parse("snap", Value::from_json(&given).as_map().unwrap()).unwrap();
-            let step = step(&args, &args.name[0], &parse(LISTED, snap_name(&args.name[0]))).unwrap();
-            assert_eq!(step.map(|(command, _)| command.line()).unwrap_or_default(), told, "{given}");
+            let step =
+                step(&args, &args.name[0], &parse(LISTED, snap_name(&args.name[0]))).unwrap();
+            assert_eq!(
+                step.map(|(command, _)| command.line()).unwrap_or_default(),
+                told,
+                "{given}"
+            );
         }
-        let args = Args::parse("snap", Value::from_json(&json!({"name": "none", "state": "enabled"})).as_map().unwrap()).unwrap();
+        let args = Args::parse(
+            "snap",
+            Value::from_json(&json!({"name": "none", "state": "enabled"})).as_map().unwrap(),
+        )
+        .unwrap();
         assert!(step(&args, "none", &Value::Null).is_err());
     }
 }

@@ -76,7 +76,10 @@ module! {
 
 pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.kind != Type::Package {
-        let failure = Failure::new(format!("`type: {}` is not supported: only packages are", args.kind.word()));
+        let failure = Failure::new(format!(
+            "`type: {}` is not supported: only packages are",
+            args.kind.word()
+        ));
         return Err(failure.hint("call `zypper` by `command`").into());
     }
     if !host.has_program("zypper") {
@@ -85,11 +88,14 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     let mut options: Vec<String> = Vec::new();
     options.extend(args.disable_gpg_check.then(|| "--no-gpg-checks".to_string()));
     options.extend(args.auto_import_keys.then(|| "--gpg-auto-import-keys".to_string()));
-    options.extend(args.extra_args_precommand.iter().flat_map(|a| a.split_whitespace()).map(str::to_string));
+    options.extend(
+        args.extra_args_precommand.iter().flat_map(|a| a.split_whitespace()).map(str::to_string),
+    );
     // 102 and 103 mean that the machine or zypper needs a restart; 107 means that a package script
     // failed.
     let done = [102, 103].into_iter().chain(args.skip_post_errors.then_some(107)).collect();
-    let program = Program { of_command: of_command(args), done, ..Program::new(Manager::Zypper, options) };
+    let program =
+        Program { of_command: of_command(args), done, ..Program::new(Manager::Zypper, options) };
     let mut packages = host.packages();
     if args.update_cache {
         packages.fetch_lists_with(&program)?;
@@ -107,7 +113,8 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
 impl Args {
     /// Returns true if the task applies to all installed packages.
     fn all(&self) -> bool {
-        self.state == State::DistUpgrade || self.state == State::Latest && self.name.iter().any(|name| name == "*")
+        self.state == State::DistUpgrade
+            || self.state == State::Latest && self.name.iter().any(|name| name == "*")
     }
 }
 
@@ -127,7 +134,9 @@ fn of_command(args: &Args) -> Vec<String> {
         (args.state == State::DistUpgrade && args.allow_vendor_change, "--allow-vendor-change"),
     ];
     let flags = flags.iter().filter(|(given, _)| *given).map(|(_, flag)| (*flag).to_string());
-    flags.chain(args.extra_args.iter().flat_map(|a| a.split_whitespace()).map(str::to_string)).collect()
+    flags
+        .chain(args.extra_args.iter().flat_map(|a| a.split_whitespace()).map(str::to_string))
+        .collect()
 }
 
 #[cfg(test)]
@@ -140,7 +149,11 @@ mod tests {
     #[test]
     fn options_stand_where_zypper_reads_them() {
         let line = |json: serde_json::Value| {
-            of_command(&Args::parse("zypper", protocol::value::Value::from_json(&json).as_map().unwrap()).unwrap()).join(" ")
+            of_command(
+                &Args::parse("zypper", protocol::value::Value::from_json(&json).as_map().unwrap())
+                    .unwrap(),
+            )
+            .join(" ")
         };
         assert_eq!(line(json!({"name": "x"})), "--auto-agree-with-licenses --no-recommends");
         assert_eq!(
@@ -153,8 +166,14 @@ mod tests {
             line(json!({"name": "x=1.0", "force_resolution": true, "replacefiles": true})),
             "--auto-agree-with-licenses --no-recommends --force-resolution --oldpackage --replacefiles"
         );
-        assert_eq!(line(json!({"name": "x", "state": "absent", "clean_deps": true, "force": true})), "--clean-deps");
-        assert_eq!(line(json!({"name": "x", "state": "absent", "force_resolution": true})), "--force-resolution");
+        assert_eq!(
+            line(json!({"name": "x", "state": "absent", "clean_deps": true, "force": true})),
+            "--clean-deps"
+        );
+        assert_eq!(
+            line(json!({"name": "x", "state": "absent", "force_resolution": true})),
+            "--force-resolution"
+        );
     }
 
     /// A mock zypper and rpm that keep one file for each installed package.
@@ -173,15 +192,22 @@ esac
     #[test]
     fn what_is_no_failure_and_how_repositories_are_followed() {
         let mut bench = Bench::new();
-        bench.program("rpm", "#!/bin/sh\nfor name; do :; done\n[ -e \"$(dirname \"$0\")/$name\" ] && echo 1-1\n");
+        bench.program(
+            "rpm",
+            "#!/bin/sh\nfor name; do :; done\n[ -e \"$(dirname \"$0\")/$name\" ] && echo 1-1\n",
+        );
         bench.program("zypper", ZYPPER);
-        let said = bench.failure(&MODULE, json!({"name": "x", "simple_errors": true, "quiet": false}));
+        let said =
+            bench.failure(&MODULE, json!({"name": "x", "simple_errors": true, "quiet": false}));
         assert!(said.ends_with("a script failed"), "{said}");
         let args = json!({"name": "y", "skip_post_errors": true, "auto_import_keys": true, "extra_args_precommand": "--asked"});
         bench.apply(&MODULE, args);
         let line = "--quiet --non-interactive --gpg-auto-import-keys --asked install --auto-agree-with-licenses --no-recommends y\n";
         assert!(bench.read("said").unwrap().ends_with(line));
-        let (_, changes) = bench.law(&MODULE, json!({"name": "*", "state": "dist-upgrade", "allow_vendor_change": true}));
+        let (_, changes) = bench.law(
+            &MODULE,
+            json!({"name": "*", "state": "dist-upgrade", "allow_vendor_change": true}),
+        );
         assert_eq!((changes.len(), changes[0].name.as_str()), (1, "old"));
         let line = "--non-interactive dist-upgrade --auto-agree-with-licenses --no-recommends --allow-vendor-change\n";
         assert!(bench.read("said").unwrap().contains(line));

@@ -54,7 +54,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         set(&mut lines, "SELINUXTYPE", policy)?;
     }
     let entry = Some(Entry::File(Content::of(lines.bytes())));
-    host.files().converge(&args.configfile, &Desired { entry, follow: true, ..Desired::default() })?;
+    host.files()
+        .converge(&args.configfile, &Desired { entry, follow: true, ..Desired::default() })?;
     let now = mode(host)?;
     let runs = now.as_str().is_some_and(|mode| mode != "disabled");
     let reboot = match (args.state, runs) {
@@ -62,7 +63,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         (State::Disabled, false) => false,
         (_, false) => true,
         (_, true) => {
-            let act = |_: &Value| vec![Command::new(["setenforce", if args.state == State::Enforcing { "1" } else { "0" }])];
+            let act = |_: &Value| {
+                vec![Command::new([
+                    "setenforce",
+                    if args.state == State::Enforcing { "1" } else { "0" },
+                ])]
+            };
             let setting = Setting { kind: "SELinux", name: "kernel", field: "mode" };
             host.converge_setting(setting, &Value::str(args.state.word()), mode, act)?;
             false
@@ -74,7 +80,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .with("policy", args.policy.clone())
         .with("reboot_required", reboot)
         .with("msg", "");
-    Ok(if reboot && host.changed() { outcome.warn("SELinux state change will take effect next reboot") } else { outcome })
+    Ok(if reboot && host.changed() {
+        outcome.warn("SELinux state change will take effect next reboot")
+    } else {
+        outcome
+    })
 }
 
 /// Returns the running kernel's SELinux mode.
@@ -87,8 +97,10 @@ fn mode(host: &mut Host) -> Result<Value, ModuleError> {
 
 /// Sets a key in the configuration, appending it if it is missing.
 fn set(lines: &mut Lines, key: &str, value: &str) -> Result<(), ModuleError> {
-    let is = |line: &str| line.trim_start().split_once('=').is_some_and(|(name, _)| name.trim() == key);
-    let there: Vec<usize> = lines.texts().enumerate().filter(|(_, line)| is(line)).map(|(at, _)| at).collect();
+    let is =
+        |line: &str| line.trim_start().split_once('=').is_some_and(|(name, _)| name.trim() == key);
+    let there: Vec<usize> =
+        lines.texts().enumerate().filter(|(_, line)| is(line)).map(|(at, _)| at).collect();
     let wanted = format!("{key}={value}");
     match there.is_empty() {
         true => lines.push(&wanted),
@@ -110,7 +122,10 @@ mod tests {
             set(&mut lines, key, value).unwrap();
             lines.whole()
         };
-        assert_eq!(with(text, "SELINUX", "permissive"), "# SELINUX= can be\nSELINUX=permissive\nSELINUXTYPE=targeted\n");
+        assert_eq!(
+            with(text, "SELINUX", "permissive"),
+            "# SELINUX= can be\nSELINUX=permissive\nSELINUXTYPE=targeted\n"
+        );
         assert_eq!(with("", "SELINUX", "disabled"), "SELINUX=disabled\n");
     }
 
@@ -124,7 +139,10 @@ mod tests {
         std::os::unix::fs::symlink("real", bench.path("config")).expect("made");
         let args = |state: &str, policy: &str| json!({"state": state, "policy": policy, "configfile": "/scratch/config", "update_kernel_param": true});
         let (outcome, changes) = bench.law(&MODULE, args("enforcing", "mls"));
-        assert_eq!((returned(&outcome, "reboot_required"), changes.len()), ("False".to_string(), 2));
+        assert_eq!(
+            (returned(&outcome, "reboot_required"), changes.len()),
+            ("False".to_string(), 2)
+        );
         assert_eq!(bench.read("real").as_deref(), Some("SELINUX=enforcing\nSELINUXTYPE=mls\n"));
         let (outcome, changes) = bench.law(&MODULE, args("disabled", "mls"));
         assert_eq!((returned(&outcome, "reboot_required"), changes.len()), ("True".to_string(), 1));

@@ -28,9 +28,14 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("getsebool") || !host.has_program("setsebool") {
-        return Err(host.missing_program("setsebool", "install `policycoreutils` and `libselinux-utils`"));
+        return Err(
+            host.missing_program("setsebool", "install `policycoreutils` and `libselinux-utils`")
+        );
     }
-    let outcome = Outcome::new().with("name", args.name.as_str()).with("state", args.state).with("persistent", args.persistent);
+    let outcome = Outcome::new()
+        .with("name", args.name.as_str())
+        .with("state", args.state)
+        .with("persistent", args.persistent);
     let look = |host: &mut Host| host.query(&Command::new(["getsebool", &args.name]));
     let first = look(host)?;
     let said = first.errors();
@@ -50,8 +55,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(host.missing_program("semanage", "install `policycoreutils-python-utils`"));
     }
     let word = |on: bool| if on { "on" } else { "off" };
-    let kept =
-        |host: &mut Host| Ok::<_, ModuleError>(kept(&host.query(&Command::new(["semanage", "boolean", "-l", "-n"]))?.text(), &args.name));
+    let kept = |host: &mut Host| {
+        Ok::<_, ModuleError>(kept(
+            &host.query(&Command::new(["semanage", "boolean", "-l", "-n"]))?.text(),
+            &args.name,
+        ))
+    };
     let observe = |host: &mut Host| {
         if later {
             return Ok(kept(host)?.map_or(Value::Null, |on| word(on).into()));
@@ -59,14 +68,29 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         // `NAME --> on`
         let now = look(host)?.text().contains("--> on");
         // `semanage` is slow, so query it only if the runtime value is already correct.
-        let passes = now == args.state && args.persistent && lists && kept(host)?.is_some_and(|on| on != now);
-        Ok(Value::from(if passes { format!("{} until the next boot", word(now)) } else { word(now).to_string() }))
+        let passes = now == args.state
+            && args.persistent
+            && lists
+            && kept(host)?.is_some_and(|on| on != now);
+        Ok(Value::from(if passes {
+            format!("{} until the next boot", word(now))
+        } else {
+            word(now).to_string()
+        }))
     };
     let act = |_: &Value| {
         let keep = args.persistent.then_some("-P");
         vec![match later {
-            true => Command::new(["semanage", "boolean", "-m", if args.state { "--on" } else { "--off" }, &args.name]),
-            false => Command::new(["setsebool"].into_iter().chain(keep).chain([args.name.as_str(), word(args.state)])),
+            true => Command::new([
+                "semanage",
+                "boolean",
+                "-m",
+                if args.state { "--on" } else { "--off" },
+                &args.name,
+            ]),
+            false => Command::new(
+                ["setsebool"].into_iter().chain(keep).chain([args.name.as_str(), word(args.state)]),
+            ),
         }]
     };
     host.converge_setting(
@@ -78,8 +102,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome)
 }
 
-/// Returns a boolean's persistent value from `semanage boolean -l`, whose lines are `NAME   (off  ,   on)  What it allows`; `None` if it is
-/// not listed.
+/// Returns a boolean's persistent value from `semanage boolean -l`, whose lines are
+/// `NAME   (off  ,   on)  What it allows`; `None` if it is not listed.
 fn kept(list: &str, name: &str) -> Option<bool> {
     let line = list.lines().find(|line| line.split_whitespace().next() == Some(name))?;
     let (_, then) = line.split_once('(')?.1.split_once(')')?.0.split_once(',')?;
@@ -115,20 +139,30 @@ esac
     #[test]
     fn switches_now_and_after_a_boot() {
         let mut bench = Bench::new();
-        for (name, script) in [("getsebool", GETSEBOOL), ("setsebool", SETSEBOOL), ("semanage", SEMANAGE)] {
+        for (name, script) in
+            [("getsebool", GETSEBOOL), ("setsebool", SETSEBOOL), ("semanage", SEMANAGE)]
+        {
             bench.program(name, script);
         }
         bench.write("then", "off");
-        assert_eq!(bench.failure(&MODULE, json!({"name": "web", "state": true})), "SELinux is disabled on this host.");
-        let later = json!({"name": "web", "state": true, "persistent": true, "ignore_selinux_state": true});
+        assert_eq!(
+            bench.failure(&MODULE, json!({"name": "web", "state": true})),
+            "SELinux is disabled on this host."
+        );
+        let later =
+            json!({"name": "web", "state": true, "persistent": true, "ignore_selinux_state": true});
         assert_eq!(bench.law(&MODULE, later).1[0].fields[0].before, Value::str("off"));
         assert_eq!((bench.read("now"), bench.read("then").as_deref()), (None, Some("on")));
         bench.write("now", "on");
         bench.write("then", "off");
         assert_eq!(bench.law(&MODULE, json!({"name": "web", "state": true})).1, []);
-        let (_, changes) = bench.law(&MODULE, json!({"name": "web", "state": true, "persistent": true}));
+        let (_, changes) =
+            bench.law(&MODULE, json!({"name": "web", "state": true, "persistent": true}));
         assert_eq!(changes[0].fields[0].before, Value::str("on until the next boot"));
         assert_eq!(bench.read("then").as_deref(), Some("on"));
-        assert_eq!(bench.failure(&MODULE, json!({"name": "none", "state": true})), "SELinux boolean none does not exist.");
+        assert_eq!(
+            bench.failure(&MODULE, json!({"name": "none", "state": true})),
+            "SELinux boolean none does not exist."
+        );
     }
 }

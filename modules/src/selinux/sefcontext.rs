@@ -54,13 +54,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(ModuleError::failed("parameters are mutually exclusive: setype|substitute"));
     }
     if args.state == State::Present && args.setype.is_none() && args.substitute.is_none() {
-        return Err(ModuleError::failed("state is present but any of the following are missing: setype, substitute"));
+        return Err(ModuleError::failed(
+            "state is present but any of the following are missing: setype, substitute",
+        ));
     }
     if !host.has_program("semanage") {
         return Err(host.missing_program("semanage", "install `policycoreutils-python-utils`"));
     }
     if !args.ignore_selinux_state && !host.query(&Command::new(["selinuxenabled"]))?.success() {
-        return Err(Failure::new("SELinux is disabled on this host.").hint("`ignore_selinux_state: true` sets it all the same").into());
+        return Err(Failure::new("SELinux is disabled on this host.")
+            .hint("`ignore_selinux_state: true` sets it all the same")
+            .into());
     }
     if args.substitute.is_some() || args.state == State::Absent && args.setype.is_none() {
         converge_equivalence(args, host)?;
@@ -68,13 +72,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.substitute.is_none() {
         context(args, host)?;
     }
-    let outcome = Outcome::new().with("target", args.target.as_str()).with("ftype", args.ftype.word());
-    Ok(outcome.with("setype", args.setype.clone()).with("substitute", args.substitute.clone()).with("state", args.state.word()))
+    let outcome =
+        Outcome::new().with("target", args.target.as_str()).with("ftype", args.ftype.word());
+    Ok(outcome
+        .with("setype", args.setype.clone())
+        .with("substitute", args.substitute.clone())
+        .with("state", args.state.word()))
 }
 
 /// Returns the output of `semanage fcontext -l` for the locally customised rules.
 fn list_local_rules(host: &mut Host) -> Result<String, ModuleError> {
-    Ok(host.query(&Command::new(["semanage", "fcontext", "-l", "-n", "-C"]))?.require("semanage cannot list the contexts")?.text())
+    Ok(host
+        .query(&Command::new(["semanage", "fcontext", "-l", "-n", "-C"]))?
+        .require("semanage cannot list the contexts")?
+        .text())
 }
 
 /// Builds one `semanage fcontext` command with these arguments, adding `-N` unless `reload` is set.
@@ -86,14 +97,19 @@ fn semanage<'w>(args: &Args, words: impl IntoIterator<Item = &'w str>) -> Vec<Co
 /// Adds, modifies or deletes the file context rule for `target` and `ftype`.
 fn context(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
     let before = context_of(&list_local_rules(host)?, &args.target, args.ftype);
-    let part = |at: usize| before.as_ref().and_then(|context| context.splitn(4, ':').nth(at)).map(str::to_string);
+    let part = |at: usize| {
+        before.as_ref().and_then(|context| context.splitn(4, ':').nth(at)).map(str::to_string)
+    };
     let user = args.seuser.clone().or(part(0)).unwrap_or_else(|| "system_u".into());
     let range = args.selevel.clone().or(part(3)).unwrap_or_else(|| "s0".into());
     let wanted = match (&args.setype, args.state) {
         (Some(setype), State::Present) => Value::from(format!("{user}:object_r:{setype}:{range}")),
         _ => Value::Null,
     };
-    let observe = |host: &mut Host| Ok(context_of(&list_local_rules(host)?, &args.target, args.ftype).map_or(Value::Null, Value::from));
+    let observe = |host: &mut Host| {
+        Ok(context_of(&list_local_rules(host)?, &args.target, args.ftype)
+            .map_or(Value::Null, Value::from))
+    };
     let act = |before: &Value| {
         let verb = match (args.state, before) {
             (State::Absent, _) => "-d",
@@ -102,16 +118,31 @@ fn context(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
         };
         let told = args.setype.as_deref().filter(|_| args.state == State::Present);
         let told = told.into_iter().flat_map(|setype| ["-t", setype, "-s", &user, "-r", &range]);
-        semanage(args, [verb, "-f", args.ftype.word()].into_iter().chain(told).chain([args.target.as_str()]))
+        semanage(
+            args,
+            [verb, "-f", args.ftype.word()].into_iter().chain(told).chain([args.target.as_str()]),
+        )
     };
     let name = format!("{} ({})", args.target, args.ftype.word());
-    host.converge_setting(Setting { kind: "SELinux file context", name: &name, field: "context" }, &wanted, observe, act).map(drop)
+    host.converge_setting(
+        Setting { kind: "SELinux file context", name: &name, field: "context" },
+        &wanted,
+        observe,
+        act,
+    )
+    .map(drop)
 }
 
 /// Adds, modifies or deletes the rule that labels `target` like `substitute`.
 fn converge_equivalence(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
-    let wanted = args.substitute.as_ref().filter(|_| args.state == State::Present).map_or(Value::Null, Value::str);
-    let observe = |host: &mut Host| Ok(equal_to(&list_local_rules(host)?, &args.target).map_or(Value::Null, Value::from));
+    let wanted = args
+        .substitute
+        .as_ref()
+        .filter(|_| args.state == State::Present)
+        .map_or(Value::Null, Value::str);
+    let observe = |host: &mut Host| {
+        Ok(equal_to(&list_local_rules(host)?, &args.target).map_or(Value::Null, Value::from))
+    };
     let act = |before: &Value| match (&wanted, before) {
         (Value::Null, Value::Str(old)) => semanage(args, ["-d", "-e", old, &args.target]),
         (new, Value::Null) => semanage(args, ["-a", "-e", &new.to_string(), &args.target]),
@@ -135,17 +166,21 @@ fn words(kind: Kind) -> &'static str {
     }
 }
 
-/// Finds the context of `target` and `kind` in semanage's lines `TARGET   KIND   USER:ROLE:TYPE:RANGE`.
+/// Finds the context of `target` and `kind` in semanage's lines
+/// `TARGET   KIND   USER:ROLE:TYPE:RANGE`.
 fn context_of(text: &str, target: &str, kind: Kind) -> Option<String> {
     text.lines().find_map(|line| {
-        let rest = line.strip_prefix(target)?.strip_prefix(' ')?.trim_start().strip_prefix(words(kind))?;
+        let rest =
+            line.strip_prefix(target)?.strip_prefix(' ')?.trim_start().strip_prefix(words(kind))?;
         Some(rest.trim().to_string()).filter(|context| context.contains(':'))
     })
 }
 
 /// Finds the path that `target` is equivalent to in semanage's lines `TARGET = PATH`.
 fn equal_to(text: &str, target: &str) -> Option<String> {
-    text.lines().find_map(|line| Some(line.strip_prefix(target)?.trim_start().strip_prefix("= ")?.trim().to_string()))
+    text.lines().find_map(|line| {
+        Some(line.strip_prefix(target)?.trim_start().strip_prefix("= ")?.trim().to_string())
+    })
 }
 
 #[cfg(test)]
@@ -161,10 +196,19 @@ mod tests {
     #[test]
     fn contexts_of_listed_rules() {
         let of = |target: &str, kind| context_of(LIST, target, kind);
-        assert_eq!(of("/srv/web(/.*)?", Kind::All).as_deref(), Some("system_u:object_r:httpd_sys_content_t:s0"));
-        assert_eq!(of("/srv/web(/.*)?", Kind::Directory).as_deref(), Some("system_u:object_r:var_t:s0"));
+        assert_eq!(
+            of("/srv/web(/.*)?", Kind::All).as_deref(),
+            Some("system_u:object_r:httpd_sys_content_t:s0")
+        );
+        assert_eq!(
+            of("/srv/web(/.*)?", Kind::Directory).as_deref(),
+            Some("system_u:object_r:var_t:s0")
+        );
         assert_eq!((of("/srv/web(/.*)?", Kind::Regular), of("/srv/web", Kind::All)), (None, None));
-        assert_eq!((equal_to(LIST, "/srv/home").as_deref(), equal_to(LIST, "/srv")), (Some("/home"), None));
+        assert_eq!(
+            (equal_to(LIST, "/srv/home").as_deref(), equal_to(LIST, "/srv")),
+            (Some("/home"), None)
+        );
     }
 
     /// A fake `semanage` that stores its rules in a file.
@@ -184,15 +228,24 @@ esac
         bench.program("selinuxenabled", "#!/bin/sh\nexit 1\n");
         bench.write("rules", "");
         let args = |more: serde_json::Value| {
-            merged(json!({"target": "/srv(/.*)?", "setype": "var_t", "ftype": "d", "ignore_selinux_state": true}), &more)
+            merged(
+                json!({"target": "/srv(/.*)?", "setype": "var_t", "ftype": "d", "ignore_selinux_state": true}),
+                &more,
+            )
         };
-        assert_eq!(bench.failure(&MODULE, args(json!({"ignore_selinux_state": false}))), "SELinux is disabled on this host.");
+        assert_eq!(
+            bench.failure(&MODULE, args(json!({"ignore_selinux_state": false}))),
+            "SELinux is disabled on this host."
+        );
         let mut rule = |more: serde_json::Value| {
             assert_eq!(bench.law(&MODULE, args(more)).1.len(), 1);
             bench.read("rules").unwrap()
         };
         assert_eq!(rule(json!({})), "/srv(/.*)?   directory   system_u:object_r:var_t:s0\n");
-        assert_eq!(rule(json!({"seuser": "staff_u", "selevel": "s0:c1"})), "/srv(/.*)?   directory   staff_u:object_r:var_t:s0:c1\n");
+        assert_eq!(
+            rule(json!({"seuser": "staff_u", "selevel": "s0:c1"})),
+            "/srv(/.*)?   directory   staff_u:object_r:var_t:s0:c1\n"
+        );
         assert_eq!(rule(json!({"state": "absent"})), "");
     }
 }

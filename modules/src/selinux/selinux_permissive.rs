@@ -29,21 +29,37 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let name = args.domain.as_str();
     if !host.has_program("semanage") {
-        return Err(host.missing_program("semanage", "install the package `policycoreutils-python-utils`"));
+        return Err(
+            host.missing_program("semanage", "install the package `policycoreutils-python-utils`")
+        );
     }
     let semanage = |words: &[&str]| {
-        let store: Vec<&str> = if args.store.is_empty() { Vec::new() } else { vec!["-S", &args.store] };
-        Command::new(["semanage", "permissive"].into_iter().chain(words.iter().copied()).chain(store))
+        let store: Vec<&str> =
+            if args.store.is_empty() { Vec::new() } else { vec!["-S", &args.store] };
+        Command::new(
+            ["semanage", "permissive"].into_iter().chain(words.iter().copied()).chain(store),
+        )
     };
     let observe = |host: &mut Host| {
-        let text = host.query(&semanage(&["-l", "-n"]))?.require("cannot list the permissive domains")?.text();
+        let text = host
+            .query(&semanage(&["-l", "-n"]))?
+            .require("cannot list the permissive domains")?
+            .text();
         Ok(Value::Bool(text.lines().any(|line| line.trim() == name)))
     };
     let verb = if args.permissive { "-a" } else { "-d" };
-    let step = || semanage(&[verb, name].into_iter().chain(args.no_reload.then_some("-N")).collect::<Vec<_>>());
+    let step = || {
+        semanage(
+            &[verb, name].into_iter().chain(args.no_reload.then_some("-N")).collect::<Vec<_>>(),
+        )
+    };
     let setting = Setting { kind: "selinux domain", name, field: "permissive" };
     host.converge_setting(setting, &Value::Bool(args.permissive), observe, |_| vec![step()])?;
-    let returns = [("name", Value::str(name)), ("permissive", args.permissive.into()), ("store", Value::str(&args.store))];
+    let returns = [
+        ("name", Value::str(name)),
+        ("permissive", args.permissive.into()),
+        ("store", Value::str(&args.store)),
+    ];
     Ok(returns.into_iter().fold(Outcome::new(), |outcome, (name, value)| outcome.with(name, value)))
 }
 
@@ -72,8 +88,14 @@ esac
         bench.write("domains", "ftpd_t\n");
         let args = |on: bool, quiet: bool| json!({"name": "httpd_t", "permissive": on, "store": "mine", "no_reload": quiet});
         assert_eq!(bench.law(&MODULE, args(true, true)).1.len(), 1);
-        assert_eq!((bench.read("domains").as_deref(), bench.read("loaded")), (Some("ftpd_t\nhttpd_t\n"), None));
+        assert_eq!(
+            (bench.read("domains").as_deref(), bench.read("loaded")),
+            (Some("ftpd_t\nhttpd_t\n"), None)
+        );
         assert_eq!(bench.law(&MODULE, args(false, false)).1.len(), 1);
-        assert_eq!((bench.read("domains").as_deref(), bench.read("loaded").is_some()), (Some("ftpd_t\n"), true));
+        assert_eq!(
+            (bench.read("domains").as_deref(), bench.read("loaded").is_some()),
+            (Some("ftpd_t\n"), true)
+        );
     }
 }

@@ -50,17 +50,33 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(host.missing_program("semanage", "install `policycoreutils-python-utils`"));
     }
     if !args.ignore_selinux_state && !host.query(&Command::new(["selinuxenabled"]))?.success() {
-        return Err(Failure::new("SELinux is disabled on this host.").hint("`ignore_selinux_state: true` sets it all the same").into());
+        return Err(Failure::new("SELinux is disabled on this host.")
+            .hint("`ignore_selinux_state: true` sets it all the same")
+            .into());
     }
     for port in &args.ports {
         let known = |host: &mut Host, local: bool| {
             let options = ["-l", "-n"].into_iter().chain(local.then_some("-C"));
-            let output = host.query(&Command::new(["semanage", "port"].into_iter().chain(options)))?;
-            Ok::<_, ModuleError>(type_of(&output.require("semanage cannot list the ports")?.text(), args.proto.word(), port))
+            let output =
+                host.query(&Command::new(["semanage", "port"].into_iter().chain(options)))?;
+            Ok::<_, ModuleError>(type_of(
+                &output.require("semanage cannot list the ports")?.text(),
+                args.proto.word(),
+                port,
+            ))
         };
-        let observe = |host: &mut Host| Ok(known(host, args.local)?.filter(|t| args.state == State::Present || *t == args.setype).into());
-        let wanted = if args.state == State::Present { Value::str(&args.setype) } else { Value::Null };
-        let setting = Setting { kind: "SELinux port", name: &format!("{}/{port}", args.proto.word()), field: "type" };
+        let observe = |host: &mut Host| {
+            Ok(known(host, args.local)?
+                .filter(|t| args.state == State::Present || *t == args.setype)
+                .into())
+        };
+        let wanted =
+            if args.state == State::Present { Value::str(&args.setype) } else { Value::Null };
+        let setting = Setting {
+            kind: "SELinux port",
+            name: &format!("{}/{port}", args.proto.word()),
+            field: "type",
+        };
         // A port that the policy defines must be modified rather than added, even with `local`.
         let exists = known(host, false)?.is_some();
         host.converge_setting(setting, &wanted, observe, |_| vec![command(args, port, exists)])?;
@@ -93,7 +109,8 @@ fn parse_range(port: &str) -> Option<(u16, u16)> {
 fn type_of(list: &str, proto: &str, port: &str) -> Option<String> {
     let line = |line: &&str| {
         let mut words = line.split_whitespace().skip(1);
-        words.next() == Some(proto) && words.any(|word| parse_range(word.trim_end_matches(',')) == parse_range(port))
+        words.next() == Some(proto)
+            && words.any(|word| parse_range(word.trim_end_matches(',')) == parse_range(port))
     };
     list.lines().find(line)?.split_whitespace().next().map(str::to_string)
 }
@@ -126,7 +143,10 @@ mod tests {
     fn what_is_no_port_is_refused() {
         let mut bench = Bench::new();
         for wrong in ["http", "0", "70000", "20-10", "10-l"] {
-            let said = bench.failure(&MODULE, json!({"ports": [wrong], "proto": "tcp", "setype": "http_port_t"}));
+            let said = bench.failure(
+                &MODULE,
+                json!({"ports": [wrong], "proto": "tcp", "setype": "http_port_t"}),
+            );
             assert_eq!(said, format!("{wrong:?} is no port"));
         }
     }
@@ -134,7 +154,12 @@ mod tests {
     #[test]
     fn commands_that_set_them() {
         let line = |json: serde_json::Value, exists| {
-            command(&Args::parse("seport", Value::from_json(&json).as_map().unwrap()).unwrap(), "8888", exists).line()
+            command(
+                &Args::parse("seport", Value::from_json(&json).as_map().unwrap()).unwrap(),
+                "8888",
+                exists,
+            )
+            .line()
         };
         let given = json!({"ports": 8888, "proto": "tcp", "setype": "http_port_t"});
         assert_eq!(line(given.clone(), false), "semanage port -a -t http_port_t -p tcp 8888");
@@ -161,7 +186,10 @@ esac
         bench.program("selinuxenabled", "#!/bin/sh\nexit 1\n");
         bench.write("own", "");
         let args = |port: &str, local: bool, ignore: bool| json!({"ports": port, "proto": "tcp", "setype": "http_port_t", "local": local, "ignore_selinux_state": ignore});
-        assert_eq!(bench.failure(&MODULE, args("80", false, false)), "SELinux is disabled on this host.");
+        assert_eq!(
+            bench.failure(&MODULE, args("80", false, false)),
+            "SELinux is disabled on this host."
+        );
         assert_eq!(bench.law(&MODULE, args("80", false, true)).1, []);
         assert_eq!(bench.law(&MODULE, args("80", true, true)).1.len(), 1);
         assert_eq!(bench.read("own").as_deref(), Some("http_port_t  tcp  80\n"));

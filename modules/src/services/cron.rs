@@ -85,11 +85,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut warnings = Vec::new();
     if let Crontab::File(path) = &of {
         if host.resolve(path)? == Path::new("/etc/crontab") {
-            return Err(ModuleError::failed("Will not manage /etc/crontab via cron_file, see documentation."));
+            return Err(ModuleError::failed(
+                "Will not manage /etc/crontab via cron_file, see documentation.",
+            ));
         }
         warnings.extend(entry::passes_over(path, host).filter(|_| args.state == State::Present));
     }
-    if let Some(job) = args.job.as_deref().filter(|_| args.state == State::Present && !args.env && !args.disabled) {
+    if let Some(job) =
+        args.job.as_deref().filter(|_| args.state == State::Present && !args.env && !args.disabled)
+    {
         entry::check(args, job, host)?;
         if let (Crontab::File(path), Some(user)) = (&of, &args.user) {
             entry::check_user(path, user, host)?;
@@ -108,13 +112,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         entry::tell_unreadable(file, &after, host);
     }
     if args.state == State::Present {
-        let part =
-            if args.env { Part::setting(None, &args.name) } else { Part::new(PartKind::CronJob, &args.name, "cron job", &args.name) };
+        let part = if args.env {
+            Part::setting(None, &args.name)
+        } else {
+            Part::new(PartKind::CronJob, &args.name, "cron job", &args.name)
+        };
         host.declare_cron_part(&of, &before, &part)?;
     }
     let kept = host.converge_crontab(&of, &after, args.backup)?;
-    let names = |prefix: fn(&str) -> Option<&str>| after.lines().filter_map(prefix).map(encoding::legible).collect::<Vec<_>>();
-    let mut outcome = Outcome::new().with("jobs", names(job_name)).with("envs", names(variable_name));
+    let names = |prefix: fn(&str) -> Option<&str>| {
+        after.lines().filter_map(prefix).map(encoding::legible).collect::<Vec<_>>()
+    };
+    let mut outcome =
+        Outcome::new().with("jobs", names(job_name)).with("envs", names(variable_name));
     if let Some(file) = &args.cron_file {
         outcome = outcome.with("cron_file", file.to_string_lossy().into_owned());
     }
@@ -130,14 +140,20 @@ fn has_unescaped_percent(job: &str) -> bool {
 /// Rejects missing or conflicting arguments.
 fn check(args: &Args) -> Result<(), ModuleError> {
     let refuse = |message: &str| Err(Failure::new(message).into());
-    let timed = [&args.minute, &args.hour, &args.day, &args.month, &args.weekday].iter().any(|field| *field != "*");
+    let timed = [&args.minute, &args.hour, &args.day, &args.month, &args.weekday]
+        .iter()
+        .any(|field| *field != "*");
     let placed = args.insertafter.is_some() || args.insertbefore.is_some();
     match args.state {
-        _ if args.special_time.is_some() && timed => refuse("You cannot combine special_time with any of the time or day/date parameters."),
+        _ if args.special_time.is_some() && timed => {
+            refuse("You cannot combine special_time with any of the time or day/date parameters.")
+        }
         State::Present if args.cron_file.is_some() && args.user.is_none() => {
             refuse("To use cron_file=... parameter you must specify user=... as well")
         }
-        State::Present if args.job.is_none() => refuse("You must specify 'job' to install a new cron job or variable"),
+        State::Present if args.job.is_none() => {
+            refuse("You must specify 'job' to install a new cron job or variable")
+        }
         _ if placed && !(args.env && args.state == State::Present) => {
             refuse("Insertafter and insertbefore parameters are valid only with env=yes")
         }
@@ -173,13 +189,19 @@ fn edited(before: &str, args: &Args) -> Result<String, ModuleError> {
 fn set_variable(lines: &mut Lines, args: &Args, value: &str) -> Result<(), ModuleError> {
     let line = entry::variable(&args.name, value)?;
     if variable_name(&line) != Some(&args.name) {
-        return Err(lines::refused(&args.name, "has to be the name of a variable: letters, digits and underscores"));
+        return Err(lines::refused(
+            &args.name,
+            "has to be the name of a variable: letters, digits and underscores",
+        ));
     }
     let place = |name: &str| lines.texts().position(|line| variable_name(line) == Some(name));
     if let Some(at) = place(&args.name) {
         return lines.set(at, &line);
     }
-    let beside = |name: &str| place(name).ok_or_else(|| ModuleError::failed(format!("Variable named '{name}' not found.")));
+    let beside = |name: &str| {
+        place(name)
+            .ok_or_else(|| ModuleError::failed(format!("Variable named '{name}' not found.")))
+    };
     let at = match (&args.insertafter, &args.insertbefore) {
         (Some(name), _) => beside(name)? + 1,
         (None, Some(name)) => beside(name)?,
@@ -188,8 +210,8 @@ fn set_variable(lines: &mut Lines, args: &Args, value: &str) -> Result<(), Modul
     lines.insert(at, &line)
 }
 
-/// Sets the line below the comment `#Ansible: NAME`, appending both if missing, or removes both if `entry` is `None`. Duplicates are
-/// removed.
+/// Sets the line below the comment `#Ansible: NAME`, appending both if missing, or removes both if
+/// `entry` is `None`. Duplicates are removed.
 fn set_job(lines: &mut Lines, name: &str, mut entry: Option<String>) -> Result<(), ModuleError> {
     let mut at = 0;
     while at < lines.len() {
@@ -223,7 +245,12 @@ fn set_job(lines: &mut Lines, name: &str, mut entry: Option<String>) -> Result<(
 /// Formats a job's crontab line.
 fn entry(args: &Args, job: &str) -> String {
     let disabled = if args.disabled { "#" } else { "" };
-    let user = args.user.as_deref().filter(|_| args.cron_file.is_some()).map(|u| format!("{u} ")).unwrap_or_default();
+    let user = args
+        .user
+        .as_deref()
+        .filter(|_| args.cron_file.is_some())
+        .map(|u| format!("{u} "))
+        .unwrap_or_default();
     match args.special_time {
         Some(special) => format!("{disabled}@{} {user}{job}", special.word()),
         None => {
@@ -243,17 +270,27 @@ mod tests {
     fn jobs_come_last_and_change_in_place() {
         let mut bench = Bench::new();
         let file = "/scratch/x";
-        let (outcome, _) = bench.law(&MODULE, json!({"name": "a", "job": "run a", "minute": 5, "user": "root", "cron_file": file}));
-        assert_eq!((returned(&outcome, "jobs"), returned(&outcome, "envs")), ("['a']".into(), "[]".into()));
+        let (outcome, _) = bench.law(
+            &MODULE,
+            json!({"name": "a", "job": "run a", "minute": 5, "user": "root", "cron_file": file}),
+        );
+        assert_eq!(
+            (returned(&outcome, "jobs"), returned(&outcome, "envs")),
+            ("['a']".into(), "[]".into())
+        );
         bench.law(&MODULE, json!({"name": "b", "job": "run b", "special_time": "daily", "user": "me", "cron_file": file}));
         bench.law(&MODULE, json!({"name": "a", "job": "run a", "disabled": true, "user": "root", "cron_file": file}));
-        assert_eq!(bench.read("x").unwrap(), "#Ansible: a\n#* * * * * root run a\n#Ansible: b\n@daily me run b\n");
+        assert_eq!(
+            bench.read("x").unwrap(),
+            "#Ansible: a\n#* * * * * root run a\n#Ansible: b\n@daily me run b\n"
+        );
         bench.law(&MODULE, json!({"name": "a", "state": "absent", "cron_file": file}));
         assert_eq!(bench.read("x").unwrap(), "#Ansible: b\n@daily me run b\n");
         bench.write("x", "#Ansible: b\n@daily me run b\n\n  \n\t\n");
         bench.law(&MODULE, json!({"name": "b", "state": "absent", "cron_file": file}));
         assert_eq!(bench.read("x"), None, "a file without entries goes");
-        let (_, changes) = bench.law(&MODULE, json!({"name": "b", "state": "absent", "cron_file": file}));
+        let (_, changes) =
+            bench.law(&MODULE, json!({"name": "b", "state": "absent", "cron_file": file}));
         assert!(changes.is_empty());
     }
 
@@ -263,19 +300,35 @@ mod tests {
         let file = "/scratch/x";
         bench.write("x", "#Ansible: j\n* * * * * root l\n");
         let variable = |name: &str, place: &str, beside: &str| {
-            let mut args = json!({"name": name, "env": true, "job": "v w", "user": "root", "cron_file": file});
+            let mut args =
+                json!({"name": name, "env": true, "job": "v w", "user": "root", "cron_file": file});
             if !place.is_empty() {
                 args[place] = beside.into();
             }
             args
         };
-        for args in [variable("A", "", ""), variable("B", "insertafter", "A"), variable("C", "insertbefore", "A"), variable("A", "", "")] {
+        for args in [
+            variable("A", "", ""),
+            variable("B", "insertafter", "A"),
+            variable("C", "insertbefore", "A"),
+            variable("A", "", ""),
+        ] {
             bench.law(&MODULE, args);
         }
-        assert_eq!(bench.read("x").unwrap(), "C=\"v w\"\nA=\"v w\"\nB=\"v w\"\n#Ansible: j\n* * * * * root l\n");
-        assert_eq!(bench.failure(&MODULE, variable("D", "insertafter", "NO")), "Variable named 'NO' not found.");
-        let (outcome, _) = bench.law(&MODULE, json!({"name": "A", "env": true, "state": "absent", "cron_file": file}));
-        assert_eq!((returned(&outcome, "envs"), returned(&outcome, "jobs")), ("['C', 'B']".into(), "['j']".into()));
+        assert_eq!(
+            bench.read("x").unwrap(),
+            "C=\"v w\"\nA=\"v w\"\nB=\"v w\"\n#Ansible: j\n* * * * * root l\n"
+        );
+        assert_eq!(
+            bench.failure(&MODULE, variable("D", "insertafter", "NO")),
+            "Variable named 'NO' not found."
+        );
+        let (outcome, _) = bench
+            .law(&MODULE, json!({"name": "A", "env": true, "state": "absent", "cron_file": file}));
+        assert_eq!(
+            (returned(&outcome, "envs"), returned(&outcome, "jobs")),
+            ("['C', 'B']".into(), "['j']".into())
+        );
     }
 
     #[test]
@@ -291,21 +344,28 @@ mod tests {
             json!({"env": true, "job": "a\"b'c"}),
             json!({"env": true, "name": "A B"}),
         ] {
-            let args = json!({"name": "x", "job": "true", "user": "root", "cron_file": "/scratch/x"});
+            let args =
+                json!({"name": "x", "job": "true", "user": "root", "cron_file": "/scratch/x"});
             bench.failure(&MODULE, crate::tests::bench::merged(args, &more));
             assert_eq!(bench.read("x").as_deref(), Some(there), "{more}");
         }
         let args = json!({"name": "x", "job": "date +%F", "user": "root", "cron_file": "/scratch/x", "weekday": "fri-mon"});
         let ran = bench.run(true, &MODULE, args);
         let warnings = [bench.host.take_warnings(), ran.result.expect("written").warnings].concat();
-        assert!(warnings.len() == 2 && warnings[0].contains("fri-mon") && warnings[1].contains('%'), "{warnings:?}");
+        assert!(
+            warnings.len() == 2 && warnings[0].contains("fri-mon") && warnings[1].contains('%'),
+            "{warnings:?}"
+        );
     }
 
     #[test]
     fn refuses_as_documented() {
         let mut bench = Bench::new();
         for (args, message) in [
-            (json!({"name": "x", "job": "y", "cron_file": "z"}), "To use cron_file=... parameter you must specify user=... as well"),
+            (
+                json!({"name": "x", "job": "y", "cron_file": "z"}),
+                "To use cron_file=... parameter you must specify user=... as well",
+            ),
             (json!({"name": "x"}), "You must specify 'job' to install a new cron job or variable"),
             (
                 json!({"name": "x", "job": "y", "user": "root", "cron_file": "/etc/crontab"}),

@@ -53,14 +53,16 @@ pub const MODULE: Module = Module {
 fn declared() -> &'static [Argument] {
     static ALL: LazyLock<Vec<Argument>> = LazyLock::new(|| {
         let own = Args::declared();
-        let more =
-            crate::services::systemd::Args::declared().iter().filter(|argument| !own.iter().any(|known| known.name == argument.name));
+        let more = crate::services::systemd::Args::declared()
+            .iter()
+            .filter(|argument| !own.iter().any(|known| known.name == argument.name));
         own.iter().chain(more).copied().collect()
     });
     &ALL
 }
 
-/// Validates the arguments without a host; `name` is required unless the task has `daemon_reload` or `daemon_reexec`.
+/// Validates the arguments without a host; `name` is required unless the task has `daemon_reload`
+/// or `daemon_reexec`.
 fn check(given: &Map) -> Result<(), ArgumentError> {
     let declared = declared();
     args::refuse_unknown("service", given, declared)?;
@@ -74,7 +76,10 @@ fn check(given: &Map) -> Result<(), ArgumentError> {
 }
 
 fn converge(given: &Map, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let wanted = given.get("use").filter(|v| !matches!(v, Value::Null)).map_or_else(|| "auto".to_string(), Value::to_string);
+    let wanted = given
+        .get("use")
+        .filter(|v| !matches!(v, Value::Null))
+        .map_or_else(|| "auto".to_string(), Value::to_string);
     let init = match wanted.rsplit('.').next().unwrap_or_default() {
         "auto" if host.runs_systemd() => None,
         "systemd" | "systemd_service" => None,
@@ -82,19 +87,26 @@ fn converge(given: &Map, host: &mut Host) -> Result<Outcome, ModuleError> {
         "sysvinit" => Some(Init::Sysvinit),
         // `use: service` also detects the init system.
         "auto" | "service" => Some(Init::detect()),
-        _ => return Err(ModuleError::failed(format!("Could not find a matching action for the \"{wanted}\" service manager."))),
+        _ => {
+            return Err(ModuleError::failed(format!(
+                "Could not find a matching action for the \"{wanted}\" service manager."
+            )));
+        }
     };
     match init {
         None => {
             let foreign = ["pattern", "runlevel", "sleep", "arguments", "args", "use"];
-            let own = given.iter().filter(|(k, _)| k.as_str().is_none_or(|k| !foreign.contains(&k)));
+            let own =
+                given.iter().filter(|(k, _)| k.as_str().is_none_or(|k| !foreign.contains(&k)));
             let own: Map = own.map(|(k, v)| (k.clone(), v.clone())).collect();
             converge_with("systemd", &own, host, crate::services::systemd::converge)
         }
-        Some(Init::Openrc) => converge_with("service", given, host, |args: &Args, host| converge_with_scripts(Init::Openrc, args, host)),
-        Some(Init::Sysvinit) => {
-            converge_with("service", given, host, |args: &Args, host| converge_with_scripts(Init::Sysvinit, args, host))
-        }
+        Some(Init::Openrc) => converge_with("service", given, host, |args: &Args, host| {
+            converge_with_scripts(Init::Openrc, args, host)
+        }),
+        Some(Init::Sysvinit) => converge_with("service", given, host, |args: &Args, host| {
+            converge_with_scripts(Init::Sysvinit, args, host)
+        }),
     }
 }
 
@@ -122,7 +134,8 @@ mod tests {
 
     #[test]
     fn unknown_init_systems_are_named() {
-        let message = Bench::new().failure(&MODULE, json!({"name": "x", "use": "lola", "state": "started"}));
+        let message =
+            Bench::new().failure(&MODULE, json!({"name": "x", "use": "lola", "state": "started"}));
         assert_eq!(message, "Could not find a matching action for the \"lola\" service manager.");
     }
 
@@ -133,12 +146,23 @@ mod tests {
         assert!((MODULE.check)(&Map::default()).is_err());
         let mistyped = Value::from_json(&json!({"name": "cron", "state": "runing"}));
         assert!((MODULE.check)(mistyped.as_map().unwrap()).is_err());
-        assert!(Bench::new().run(true, &MODULE, json!({"daemon_reload": true, "use": "sysvinit"})).result.is_err());
+        assert!(
+            Bench::new()
+                .run(true, &MODULE, json!({"daemon_reload": true, "use": "sysvinit"}))
+                .result
+                .is_err()
+        );
     }
 
     #[test]
     fn scripts_that_are_not_there_are_named() {
-        let message = Bench::new().failure(&MODULE, json!({"name": "engine-nothing", "use": "sysvinit", "state": "started"}));
-        assert!(message.starts_with("Could not find the requested service engine-nothing"), "{message}");
+        let message = Bench::new().failure(
+            &MODULE,
+            json!({"name": "engine-nothing", "use": "sysvinit", "state": "started"}),
+        );
+        assert!(
+            message.starts_with("Could not find the requested service engine-nothing"),
+            "{message}"
+        );
     }
 }

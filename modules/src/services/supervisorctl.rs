@@ -46,9 +46,14 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.state == State::Signalled && args.signal.is_none() {
-        return Err(ModuleError::failed("state is signalled but all of the following are missing: signal"));
+        return Err(ModuleError::failed(
+            "state is signalled but all of the following are missing: signal",
+        ));
     }
-    let program = args.supervisorctl_path.as_ref().map_or_else(|| "supervisorctl".to_string(), |p| p.display().to_string());
+    let program = args
+        .supervisorctl_path
+        .as_ref()
+        .map_or_else(|| "supervisorctl".to_string(), |p| p.display().to_string());
     if !program.contains('/') && !host.has_program(&program) {
         return Err(host.missing_program(&program, "install `supervisor`"));
     }
@@ -64,10 +69,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         State::Present | State::Absent => {
             let there = Value::str("present");
             let wanted = if args.state == State::Present { there.clone() } else { Value::Null };
-            let observe = |host: &mut Host| Ok(if status(host)?.is_empty() { Value::Null } else { there.clone() });
+            let observe = |host: &mut Host| {
+                Ok(if status(host)?.is_empty() { Value::Null } else { there.clone() })
+            };
             let act = |_: &Value| match args.state {
                 State::Present => vec![own(&["reread"]), own(&["add", &args.name])],
-                _ if args.stop_before_removing => vec![own(&["reread"]), own(&["stop", &args.name]), own(&["remove", &args.name])],
+                _ if args.stop_before_removing => {
+                    vec![own(&["reread"]), own(&["stop", &args.name]), own(&["remove", &args.name])]
+                }
                 _ => vec![own(&["reread"]), own(&["remove", &args.name])],
             };
             host.converge_setting(setting, &wanted, observe, act)?;
@@ -78,7 +87,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             let word = |on: bool| Value::str(if on { "started" } else { "stopped" });
             let runs = |state: &str| matches!(state, "RUNNING" | "STARTING");
             let observe = |host: &mut Host| {
-                Ok(word(if on { status(host)?.iter().all(|(_, s)| runs(s)) } else { status(host)?.iter().any(|(_, s)| runs(s)) }))
+                Ok(word(if on {
+                    status(host)?.iter().all(|(_, s)| runs(s))
+                } else {
+                    status(host)?.iter().any(|(_, s)| runs(s))
+                }))
             };
             let act = |_: &Value| vec![own(&[if on { "start" } else { "stop" }, &args.name])];
             host.converge_setting(setting, &word(on), observe, act)?;
@@ -86,18 +99,23 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         State::Restarted => {
             require_program(args, host, status)?;
             host.execute(&own(&["update", args.name.trim_end_matches(':')]))?;
-            host.execute(&own(&["restart", &args.name]))?.map(|o| o.require("supervisorctl restart failed")).transpose()?;
+            host.execute(&own(&["restart", &args.name]))?
+                .map(|o| o.require("supervisorctl restart failed"))
+                .transpose()?;
         }
         State::Signalled => {
             require_program(args, host, status)?;
             let signal = args.signal.as_deref().unwrap_or_default();
-            host.execute(&own(&["signal", signal, &args.name]))?.map(|o| o.require("supervisorctl signal failed")).transpose()?;
+            host.execute(&own(&["signal", signal, &args.name]))?
+                .map(|o| o.require("supervisorctl signal failed"))
+                .transpose()?;
         }
     }
     Ok(Outcome::new().with("name", args.name.as_str()).with("state", args.state.word()))
 }
 
-/// Fails unless `status` lists the task's program or group; returns `ModuleError::Unknown` if an earlier task of the plan may still add it.
+/// Fails unless `status` lists the task's program or group; returns `ModuleError::Unknown` if an
+/// earlier task of the plan may still add it.
 fn require_program(
     args: &Args,
     host: &mut Host,
@@ -108,12 +126,19 @@ fn require_program(
     }
     Err(match host.may_still_come(HostObject::Other) {
         Some(why) => ModuleError::Unknown(format!("the program {} ({why})", args.name)),
-        None => Failure::new(format!("ERROR (no such process): {}", args.name)).hint("`state: present` makes supervisord read it").into(),
+        None => Failure::new(format!("ERROR (no such process): {}", args.name))
+            .hint("`state: present` makes supervisord read it")
+            .into(),
     })
 }
 
 /// supervisord's configuration files, in supervisorctl's search order.
-const CONFIGS: [&str; 4] = ["/etc/supervisord.conf", "/etc/supervisor/supervisord.conf", "supervisord.conf", "etc/supervisord.conf"];
+const CONFIGS: [&str; 4] = [
+    "/etc/supervisord.conf",
+    "/etc/supervisor/supervisord.conf",
+    "supervisord.conf",
+    "etc/supervisord.conf",
+];
 
 /// Returns the server URL: the task's or, if the task has a password, the one in the configuration
 /// file.
@@ -136,7 +161,9 @@ fn parse_server_url(text: &str) -> Option<String> {
     for line in text.lines().map(str::trim) {
         if line.starts_with('[') {
             inside = line == "[supervisorctl]";
-        } else if let Some((_, value)) = line.split_once(['=', ':']).filter(|(key, _)| inside && key.trim() == "serverurl") {
+        } else if let Some((_, value)) =
+            line.split_once(['=', ':']).filter(|(key, _)| inside && key.trim() == "serverurl")
+        {
             return Some(value.split(" ;").next().unwrap_or_default().trim().to_string());
         }
     }
@@ -160,7 +187,10 @@ fn command(args: &Args, program: &str, server: Option<&str>, words: &[&str]) -> 
         config.extend(server.map(|url| format!("serverurl={url}\n")));
         command.stdin = Some(config.into_bytes());
     } else {
-        for (flag, value) in [("-c", args.config.as_ref().map(|c| c.display().to_string())), ("-u", args.username.clone())] {
+        for (flag, value) in [
+            ("-c", args.config.as_ref().map(|c| c.display().to_string())),
+            ("-u", args.username.clone()),
+        ] {
             argv.extend(value.into_iter().flat_map(|v| [flag.to_string(), v]));
         }
         argv.extend(server.into_iter().flat_map(|url| ["-s".to_string(), url.to_string()]));
@@ -179,7 +209,8 @@ fn name_matches(wanted: &str, name: &str) -> bool {
 
 /// Parses the lines `NAME  STATE  …` of `supervisorctl status` into names and states.
 fn parse_status(text: &str) -> Vec<(String, String)> {
-    const STATES: [&str; 8] = ["STOPPED", "STARTING", "RUNNING", "BACKOFF", "STOPPING", "EXITED", "FATAL", "UNKNOWN"];
+    const STATES: [&str; 8] =
+        ["STOPPED", "STARTING", "RUNNING", "BACKOFF", "STOPPING", "EXITED", "FATAL", "UNKNOWN"];
     let line = |line: &str| {
         let mut words = line.split_whitespace();
         let (name, state) = (words.next()?, words.next()?);
@@ -197,7 +228,8 @@ mod tests {
     fn a_password_is_no_argument() {
         let mut bench = Bench::new();
         let said = bench.path("said").display().to_string();
-        let ask = "cat >> SAID; echo \"$@ $SUPERVISOR_PASSWORD\" >> SAID; echo 'x RUNNING pid 1'".replace("SAID", &said);
+        let ask = "cat >> SAID; echo \"$@ $SUPERVISOR_PASSWORD\" >> SAID; echo 'x RUNNING pid 1'"
+            .replace("SAID", &said);
         bench.program("ctl", format!("#!/bin/sh\n{ask}\n"));
         bench.write("s.conf", "[supervisorctl]\nserverurl = http://h:9001 ; where\n");
         let args = serde_json::json!({
@@ -219,11 +251,19 @@ mod tests {
 "#;
         bench.program("ctl", ctl);
         let args = |more: serde_json::Value| {
-            merged(serde_json::json!({"name": "x", "server_url": "http://h:9001", "supervisorctl_path": "/scratch/ctl"}), &more)
+            merged(
+                serde_json::json!({"name": "x", "server_url": "http://h:9001", "supervisorctl_path": "/scratch/ctl"}),
+                &more,
+            )
         };
         bench.apply(&MODULE, args(serde_json::json!({"state": "signalled", "signal": "HUP"})));
-        bench.apply(&MODULE, args(serde_json::json!({"state": "absent", "stop_before_removing": true})));
-        let said = ["signal HUP x", "reread", "stop x", "remove x"].map(|words| format!("-s http://h:9001 {words}\n")).concat();
+        bench.apply(
+            &MODULE,
+            args(serde_json::json!({"state": "absent", "stop_before_removing": true})),
+        );
+        let said = ["signal HUP x", "reread", "stop x", "remove x"]
+            .map(|words| format!("-s http://h:9001 {words}\n"))
+            .concat();
         assert_eq!(bench.read("ctl.said"), Some(said));
     }
 
@@ -240,7 +280,16 @@ mod tests {
             "web:a   RUNNING   pid 1, uptime 0:01\nweb:b   STOPPED   Not started\njob   FATAL   Exited\nunix:///x no such file\n",
         );
         assert_eq!(found.len(), 3);
-        let names = |wanted: &str| found.iter().filter(|(n, _)| name_matches(wanted, n)).map(|(n, _)| n.as_str()).collect::<Vec<_>>();
-        assert_eq!((names("web:"), names("job"), names("all").len(), names("web").len()), (vec!["web:a", "web:b"], vec!["job"], 3, 0));
+        let names = |wanted: &str| {
+            found
+                .iter()
+                .filter(|(n, _)| name_matches(wanted, n))
+                .map(|(n, _)| n.as_str())
+                .collect::<Vec<_>>()
+        };
+        assert_eq!(
+            (names("web:"), names("job"), names("all").len(), names("web").len()),
+            (vec!["web:a", "web:b"], vec!["job"], 3, 0)
+        );
     }
 }

@@ -74,7 +74,9 @@ module! {
 pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let wants_unit = args.state.is_some() || args.enabled.is_some() || args.masked.is_some();
     if args.name.is_none() && (wants_unit || !(args.daemon_reload || args.daemon_reexec)) {
-        return Err(Failure::new("`systemd` needs the argument `name`").hint("only daemon_reload and daemon_reexec go without").into());
+        return Err(Failure::new("`systemd` needs the argument `name`")
+            .hint("only daemon_reload and daemon_reexec go without")
+            .into());
     }
     let scope = args.scope.scope();
     let desired = DesiredUnit {
@@ -94,7 +96,9 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
         host.units(scope).reexecute_manager()?;
     }
     let Some(name) = &args.name else {
-        return Ok(Outcome::new().with("name", protocol::value::Value::Null).with("status", protocol::value::Map::default()));
+        return Ok(Outcome::new()
+            .with("name", protocol::value::Value::Null)
+            .with("status", protocol::value::Map::default()));
     };
     let offline = host.units(scope).offline()?;
     let unit = unit(name, args, host)?;
@@ -104,25 +108,34 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     Ok(if offline { outcome.warn(OFFLINE_WARNING) } else { outcome })
 }
 
-const OFFLINE_WARNING: &str =
-    "Target is a chroot or systemd is offline. This can lead to false positives or prevent the init system tools from working.";
+const OFFLINE_WARNING: &str = "Target is a chroot or systemd is offline. This can lead to false positives or prevent the init system tools from working.";
 
-/// Returns the full name of the unit that the task names. If a unit to be enabled is given by the path of its file, also links that file
-/// into `/etc/systemd/system`.
+/// Returns the full name of the unit that the task names. If a unit to be enabled is given by the
+/// path of its file, also links that file into `/etc/systemd/system`.
 fn unit(name: &str, args: &Args, host: &mut Host) -> Result<String, ModuleError> {
     let file = Path::new(name);
-    let told_by_path = file.is_absolute() && args.enabled == Some(true) && args.scope.scope() == Scope::System;
-    let is_file = told_by_path && host.files().stat_followed(file)?.is_some_and(|stat| stat.kind == FileKind::File);
+    let told_by_path =
+        file.is_absolute() && args.enabled == Some(true) && args.scope.scope() == Scope::System;
+    let is_file = told_by_path
+        && host.files().stat_followed(file)?.is_some_and(|stat| stat.kind == FileKind::File);
     let Some(unit) = file.file_name().filter(|_| is_file) else { return Ok(full_name(name)) };
     let place = Path::new("/etc/systemd/system").join(unit);
     if host.files().stat_followed(&place)?.is_none() {
-        host.files().converge(&place, &Desired { entry: Some(Entry::Link(file.to_path_buf())), ..Desired::default() })?;
+        host.files().converge(
+            &place,
+            &Desired { entry: Some(Entry::Link(file.to_path_buf())), ..Desired::default() },
+        )?;
     }
     Ok(full_name(&unit.to_string_lossy()))
 }
 
 /// Builds the result of the `systemd` and `service` modules.
-pub(crate) fn outcome(name: &str, state: Option<State>, enabled: Option<bool>, status: protocol::value::Value) -> Outcome {
+pub(crate) fn outcome(
+    name: &str,
+    state: Option<State>,
+    enabled: Option<bool>,
+    status: protocol::value::Value,
+) -> Outcome {
     let mut outcome = Outcome::new().with("name", name).with("status", status);
     if let Some(enabled) = enabled {
         outcome = outcome.with("enabled", enabled);

@@ -98,7 +98,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         State::Restarted => Run::Restarted,
         State::Reloaded => Run::Reloaded,
     };
-    let desired = DesiredUnit { run: Some(run), enabled: Some(args.enabled), masked: None, ..DesiredUnit::default() };
+    let desired = DesiredUnit {
+        run: Some(run),
+        enabled: Some(args.enabled),
+        masked: None,
+        ..DesiredUnit::default()
+    };
     let unit = host.units(scope).converge(&name, &desired)?.unit;
     Ok(Outcome::new()
         .with("name", name)
@@ -118,8 +123,8 @@ fn folder(args: &Args, host: &Host) -> PathBuf {
     host.expand_home(args.path.as_deref().unwrap_or(default))
 }
 
-/// Returns a path that changed since the unit started: its file, a drop-in, its program or a watched path. `None` means that no restart is
-/// needed.
+/// Returns a path that changed since the unit started: its file, a drop-in, its program or a
+/// watched path. `None` means that no restart is needed.
 fn changed_since_start(
     args: &Args,
     unit: &Unit,
@@ -139,38 +144,61 @@ fn changed_since_start(
 }
 
 /// Stops and disables the unit, deletes its file and has systemd forget it.
-fn remove(name: &str, scope: Scope, file: PathBuf, host: &mut Host) -> Result<Outcome, ModuleError> {
+fn remove(
+    name: &str,
+    scope: Scope,
+    file: PathBuf,
+    host: &mut Host,
+) -> Result<Outcome, ModuleError> {
     let known = host.units(scope).observe(name)?.exists();
     if known {
-        let desired = DesiredUnit { run: Some(Run::Stopped), enabled: Some(false), ..DesiredUnit::default() };
+        let desired =
+            DesiredUnit { run: Some(Run::Stopped), enabled: Some(false), ..DesiredUnit::default() };
         host.units(scope).converge(name, &desired)?;
     }
-    if host.files().converge(&file, &Desired { entry: Some(Entry::Absent), ..Desired::default() })? {
+    if host
+        .files()
+        .converge(&file, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?
+    {
         host.units(scope).forget(name)?;
     }
-    Ok(Outcome::new().with("name", name).with("path", file.to_string_lossy().into_owned()).with("state", "absent"))
+    Ok(Outcome::new()
+        .with("name", name)
+        .with("path", file.to_string_lossy().into_owned())
+        .with("state", "absent"))
 }
 
 /// Returns the unit file's content.
 fn text(args: &Args) -> Result<String, ModuleError> {
-    let sections =
-        [("Unit", &args.unit), ("Service", &args.service), ("Socket", &args.socket), ("Timer", &args.timer), ("Install", &args.install)];
+    let sections = [
+        ("Unit", &args.unit),
+        ("Service", &args.service),
+        ("Socket", &args.socket),
+        ("Timer", &args.timer),
+        ("Install", &args.install),
+    ];
     let given = sections.iter().any(|(_, s)| s.is_some());
     match &args.content {
-        Some(_) if given => Err(ModuleError::failed("`systemd_unit` takes either `content` or sections, not both")),
+        Some(_) if given => {
+            Err(ModuleError::failed("`systemd_unit` takes either `content` or sections, not both"))
+        }
         Some(content) if content.ends_with('\n') => Ok(content.clone()),
         Some(content) => Ok(format!("{content}\n")),
-        None if !given => Err(Failure::new(format!("`systemd_unit` needs what the unit {} is", args.name))
-            .hint("give `content`, or sections such as `service: {ExecStart: …}`")
-            .into()),
+        None if !given => {
+            Err(Failure::new(format!("`systemd_unit` needs what the unit {} is", args.name))
+                .hint("give `content`, or sections such as `service: {ExecStart: …}`")
+                .into())
+        }
         None => {
-            let given = sections.iter().filter_map(|(name, s)| s.as_ref().map(|s| section(name, s)));
+            let given =
+                sections.iter().filter_map(|(name, s)| s.as_ref().map(|s| section(name, s)));
             Ok(given.collect::<Result<Vec<_>, _>>()?.join("\n"))
         }
     }
 }
 
-/// Renders one section of a unit file. A list repeats its key, and a multi-line value is continued with backslashes.
+/// Renders one section of a unit file. A list repeats its key, and a multi-line value is continued
+/// with backslashes.
 fn section(name: &str, entries: &Map) -> Result<String, ModuleError> {
     let mut text = format!("[{name}]\n");
     for (key, value) in entries {
@@ -183,7 +211,10 @@ fn section(name: &str, entries: &Map) -> Result<String, ModuleError> {
                 // Unit files continue a line with a trailing backslash.
                 v => {
                     let text = v.to_string();
-                    let lines = text.trim_end().split('\n').map(|line| one(line).map(|line| line.trim_end_matches([' ', '\\'])));
+                    let lines = text
+                        .trim_end()
+                        .split('\n')
+                        .map(|line| one(line).map(|line| line.trim_end_matches([' ', '\\'])));
                     lines.collect::<Result<Vec<_>, _>>()?.join(" \\\n  ")
                 }
             };
@@ -217,10 +248,20 @@ mod tests {
 
     #[test]
     fn values_add_no_lines() {
-        let written = text(&args(r#"{"name": "x", "service": {"ExecStart": "/bin/x\n--port 80\n", "Nice": "5\\"}}"#)).unwrap();
+        let written = text(&args(
+            r#"{"name": "x", "service": {"ExecStart": "/bin/x\n--port 80\n", "Nice": "5\\"}}"#,
+        ))
+        .unwrap();
         assert_eq!(written, "[Service]\nExecStart=/bin/x \\\n  --port 80\nNice=5\n");
-        for wrong in [r#"{"User": "a\rExecStart=/bin/y"}"#, r#"{"User=a\nNice": "1"}"#, r#"{"[Install]": "1"}"#] {
-            assert!(text(&args(&format!(r#"{{"name": "x", "service": {wrong}}}"#))).is_err(), "{wrong}");
+        for wrong in [
+            r#"{"User": "a\rExecStart=/bin/y"}"#,
+            r#"{"User=a\nNice": "1"}"#,
+            r#"{"[Install]": "1"}"#,
+        ] {
+            assert!(
+                text(&args(&format!(r#"{{"name": "x", "service": {wrong}}}"#))).is_err(),
+                "{wrong}"
+            );
         }
     }
 

@@ -35,14 +35,25 @@ module! {
     examples: [r#"{"name": "apache2", "state": "started", "enabled": true}"#],
 }
 
-/// Builds the result `status`: `changed`, `rc`, `stdout` and `stderr`, once under `enabled` and once under the name of the wanted state.
+/// Builds the result `status`: `changed`, `rc`, `stdout` and `stderr`, once under `enabled` and
+/// once under the name of the wanted state.
 fn status(args: &Args, host: &Host) -> Value {
-    let is_changed = |enabled: bool| host.changes().iter().flat_map(|c| &c.fields).any(|field| (field.name == "enabled") == enabled);
+    let is_changed = |enabled: bool| {
+        host.changes()
+            .iter()
+            .flat_map(|c| &c.fields)
+            .any(|field| (field.name == "enabled") == enabled)
+    };
     let part = |changed: bool| {
         let done = changed && host.is_live();
         let said = || if done { Value::str("") } else { Value::Null };
         let code = if done { Value::Int(0) } else { Value::Null };
-        Value::map([("changed", changed.into()), ("rc", code), ("stdout", said()), ("stderr", said())])
+        Value::map([
+            ("changed", changed.into()),
+            ("rc", code),
+            ("stdout", said()),
+            ("stderr", said()),
+        ])
     };
     let state = args.state.map_or("null", State::word);
     let mut enabled = part(is_changed(true)).as_map().cloned().unwrap_or_default();
@@ -63,14 +74,22 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         enabled: args.enabled,
         runlevels: args.runlevels.clone().unwrap_or_default(),
         pattern: args.pattern.clone(),
-        arguments: args.arguments.iter().flat_map(|a| a.split_whitespace()).map(str::to_string).collect(),
+        arguments: args
+            .arguments
+            .iter()
+            .flat_map(|a| a.split_whitespace())
+            .map(str::to_string)
+            .collect(),
         pause: Some(args.sleep),
     };
     host.converge_service(&service)?;
     let status = status(args, host);
     // Ansible documents one key but returns the other, so provide both.
     let results = Value::map([("name", Value::str(&args.name)), ("status", status.clone())]);
-    let outcome = Outcome::new().with("name", args.name.as_str()).with("results", results).with("status", status);
+    let outcome = Outcome::new()
+        .with("name", args.name.as_str())
+        .with("results", results)
+        .with("status", status);
     Ok(match args.state {
         Some(State::Stopped) => outcome.with("state", "stopped"),
         Some(_) => outcome.with("state", "started"),

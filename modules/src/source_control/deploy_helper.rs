@@ -52,37 +52,64 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let (releases, current) = (args.path.join(&args.releases_path), args.path.join(&args.current_path));
+    let (releases, current) =
+        (args.path.join(&args.releases_path), args.path.join(&args.current_path));
     let outcome = Outcome::new().with("state", args.state.word());
     let link = host.files().stat(&current)?;
-    if link.as_ref().is_some_and(|stat| stat.kind != FileKind::Link) && args.state != State::Absent {
-        return Err(Failure::new(format!("{} exists but is not a symbolic link", current.display())).into());
+    if link.as_ref().is_some_and(|stat| stat.kind != FileKind::Link) && args.state != State::Absent
+    {
+        return Err(Failure::new(format!(
+            "{} exists but is not a symbolic link",
+            current.display()
+        ))
+        .into());
     }
     match args.state {
         State::Present | State::Query => {
             if args.state == State::Present {
-                let shared = (!args.shared_path.is_empty()).then(|| args.path.join(&args.shared_path));
-                for folder in [Some(args.path.clone()), Some(releases.clone()), shared].into_iter().flatten() {
-                    host.files().converge(&folder, &Desired { entry: Some(Entry::Directory), ..args.desired() })?;
+                let shared =
+                    (!args.shared_path.is_empty()).then(|| args.path.join(&args.shared_path));
+                for folder in
+                    [Some(args.path.clone()), Some(releases.clone()), shared].into_iter().flatten()
+                {
+                    host.files().converge(
+                        &folder,
+                        &Desired { entry: Some(Entry::Directory), ..args.desired() },
+                    )?;
                 }
             }
             let previous = link.and_then(|stat| stat.target);
-            Ok(outcome.with("ansible_facts", Value::map([("deploy_helper", facts(args, &releases, &current, previous.as_deref(), host))])))
+            Ok(outcome.with(
+                "ansible_facts",
+                Value::map([(
+                    "deploy_helper",
+                    facts(args, &releases, &current, previous.as_deref(), host),
+                )]),
+            ))
         }
         State::Finalize => {
             let Some(release) = &args.release else {
-                return Err(ModuleError::failed("state is finalize but all of the following are missing: release"));
+                return Err(ModuleError::failed(
+                    "state is finalize but all of the following are missing: release",
+                ));
             };
             let release = releases.join(release);
             if host.files().stat_followed(&release)?.is_none() {
                 let message = format!("there is no release {}", release.display());
                 return Err(match host.may_still_come(HostObject::Path(&release)) {
-                    Some(why) => ModuleError::Unknown(format!("the release {} ({why})", release.display())),
-                    None => Failure::new(message).hint("the current one stays; `state: present` tells where a new one goes").into(),
+                    Some(why) => {
+                        ModuleError::Unknown(format!("the release {} ({why})", release.display()))
+                    }
+                    None => Failure::new(message)
+                        .hint("the current one stays; `state: present` tells where a new one goes")
+                        .into(),
                 });
             }
             remove(&release.join(&args.unfinished_filename), host)?;
-            host.files().converge(&current, &Desired { entry: Some(Entry::Link(release.clone())), ..Desired::default() })?;
+            host.files().converge(
+                &current,
+                &Desired { entry: Some(Entry::Link(release.clone())), ..Desired::default() },
+            )?;
             if args.clean {
                 clean(args, &releases, Some(&release), host)?;
             }
@@ -101,26 +128,41 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 fn remove(path: &Path, host: &mut Host) -> Result<(), ModuleError> {
-    host.files().converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() }).map(drop)
+    host.files()
+        .converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })
+        .map(drop)
 }
 
-/// Builds the `deploy_helper` fact: the project's paths and the previous and new release. An unnamed release is a timestamp, unknown in a
-/// plan.
-fn facts(args: &Args, releases: &Path, current: &Path, previous: Option<&Path>, host: &mut Host) -> Value {
+/// Builds the `deploy_helper` fact: the project's paths and the previous and new release. An
+/// unnamed release is a timestamp, unknown in a plan.
+fn facts(
+    args: &Args,
+    releases: &Path,
+    current: &Path,
+    previous: Option<&Path>,
+    host: &mut Host,
+) -> Value {
     let text = |path: &Path| Value::from(path.display().to_string());
     let (release, place) = match &args.release {
         Some(release) => (Value::str(release), text(&releases.join(release))),
         // The apply would generate a different timestamp than the plan.
-        None if !host.is_live() => (Value::unknown("the time of the release"), Value::unknown("the time of the release")),
+        None if !host.is_live() => {
+            (Value::unknown("the time of the release"), Value::unknown("the time of the release"))
+        }
         None => {
             let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-            let Moment { year, month, day, hour, minute, second, .. } = Moment::at(now, host.time_zone().0);
+            let Moment { year, month, day, hour, minute, second, .. } =
+                Moment::at(now, host.time_zone().0);
             let release = format!("{year:04}{month:02}{day:02}{hour:02}{minute:02}{second:02}");
             (Value::str(&release), text(&releases.join(&release)))
         }
     };
     let name = previous.and_then(Path::file_name).map(|name| name.to_string_lossy().into_owned());
-    let shared = if args.shared_path.is_empty() { Value::Null } else { text(&args.path.join(&args.shared_path)) };
+    let shared = if args.shared_path.is_empty() {
+        Value::Null
+    } else {
+        text(&args.path.join(&args.shared_path))
+    };
     Value::map([
         ("project_path", text(&args.path)),
         ("current_path", text(current)),
@@ -136,11 +178,20 @@ fn facts(args: &Args, releases: &Path, current: &Path, previous: Option<&Path>, 
 
 /// Removes unfinished releases and all but the newest `keep_releases` of the others. Never removes
 /// the current release.
-fn clean(args: &Args, releases: &Path, current: Option<&Path>, host: &mut Host) -> Result<(), ModuleError> {
+fn clean(
+    args: &Args,
+    releases: &Path,
+    current: Option<&Path>,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     let mut old = Vec::new();
     for name in host.files().names(releases)?.unwrap_or_default() {
         let release = releases.join(name);
-        let Some(stat) = host.files().stat(&release)?.filter(|stat| stat.kind == FileKind::Directory) else { continue };
+        let Some(stat) =
+            host.files().stat(&release)?.filter(|stat| stat.kind == FileKind::Directory)
+        else {
+            continue;
+        };
         if current == Some(&release) {
             continue;
         }
@@ -167,13 +218,23 @@ mod tests {
         let mut bench = Bench::new();
         let (outcome, _) = bench.law(&MODULE, json!({"path": "/scratch/shop", "release": "4"}));
         assert!(returned(&outcome, "ansible_facts").contains("shop/releases/4'"));
-        for (release, file) in [("1", "f"), ("2", "DEPLOY_UNFINISHED"), ("3", "f"), ("4", "DEPLOY_UNFINISHED")] {
+        for (release, file) in
+            [("1", "f"), ("2", "DEPLOY_UNFINISHED"), ("3", "f"), ("4", "DEPLOY_UNFINISHED")]
+        {
             bench.write(&format!("shop/releases/{release}/{file}"), "");
             std::thread::sleep(std::time::Duration::from_millis(20));
         }
         bench.law(&MODULE, json!({"path": "/scratch/shop", "release": "4", "state": "finalize", "keep_releases": 1}));
-        let left: Vec<String> = bench.tree().iter().filter_map(|line| line.strip_prefix("shop/releases/")).map(str::to_string).collect();
-        assert_eq!(left.iter().map(|line| line.split(' ').next().unwrap()).collect::<Vec<_>>(), ["", "3/", "3/f", "4/"]);
+        let left: Vec<String> = bench
+            .tree()
+            .iter()
+            .filter_map(|line| line.strip_prefix("shop/releases/"))
+            .map(str::to_string)
+            .collect();
+        assert_eq!(
+            left.iter().map(|line| line.split(' ').next().unwrap()).collect::<Vec<_>>(),
+            ["", "3/", "3/f", "4/"]
+        );
         assert!(std::fs::read_link(bench.path("shop/current")).unwrap().ends_with("releases/4"));
         let missing = json!({"path": "/scratch/shop", "release": "5", "state": "finalize"});
         assert!(bench.failure(&MODULE, missing).starts_with("there is no release"));

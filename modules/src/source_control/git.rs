@@ -94,10 +94,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let dest = match &args.dest {
         Some(dest) => dest.clone(),
         None if !args.clone => PathBuf::new(),
-        None => return Err(ModuleError::failed("the destination directory must be specified unless clone=no")),
+        None => {
+            return Err(ModuleError::failed(
+                "the destination directory must be specified unless clone=no",
+            ));
+        }
     };
     if args.separate_git_dir.is_some() && args.bare {
-        return Err(ModuleError::failed("parameters are mutually exclusive: separate_git_dir|bare"));
+        return Err(ModuleError::failed(
+            "parameters are mutually exclusive: separate_git_dir|bare",
+        ));
     }
     let git = Git { args, address: Address::of(&args.repo), dest };
     let config = if args.bare { git.dest.join("config") } else { git.dest.join(".git") };
@@ -112,13 +118,25 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 impl Git<'_> {
-    /// Builds a git command with the task's umask, SSH options and credentials. It runs in the checkout if `inside` is true.
+    /// Builds a git command with the task's umask, SSH options and credentials. It runs in the
+    /// checkout if `inside` is true.
     fn words<'w>(&self, inside: bool, words: impl IntoIterator<Item = &'w str>) -> Command {
         let program = self.args.executable.as_deref().unwrap_or("git");
         let (options, mut environment) = self.address.asked();
-        let umask = self.args.umask.iter().flat_map(|umask| ["sh", "-c", "umask \"$0\" && exec \"$@\"", umask]).map(str::to_string);
-        let argv = umask.chain([program.to_string()]).chain(options).chain(words.into_iter().map(str::to_string));
-        environment.extend([("GIT_TERMINAL_PROMPT".to_string(), "0".to_string()), ("LC_ALL".into(), "C".into())]);
+        let umask = self
+            .args
+            .umask
+            .iter()
+            .flat_map(|umask| ["sh", "-c", "umask \"$0\" && exec \"$@\"", umask])
+            .map(str::to_string);
+        let argv = umask
+            .chain([program.to_string()])
+            .chain(options)
+            .chain(words.into_iter().map(str::to_string));
+        environment.extend([
+            ("GIT_TERMINAL_PROMPT".to_string(), "0".to_string()),
+            ("LC_ALL".into(), "C".into()),
+        ]);
         environment.push(("GIT_SSH_COMMAND".into(), self.ssh_command()));
         Command { cwd: inside.then(|| self.dest.clone()), environment, ..Command::new(argv) }
     }
@@ -132,7 +150,10 @@ impl Git<'_> {
             _ => {}
         }
         if let Some(key) = &self.args.key_file {
-            line.push_str(&format!(" -i {} -o IdentitiesOnly=yes", host::processes::command::quoted(&key.display().to_string())));
+            line.push_str(&format!(
+                " -i {} -o IdentitiesOnly=yes",
+                host::processes::command::quoted(&key.display().to_string())
+            ));
         }
         if let Some(options) = &self.args.ssh_opts {
             line.push_str(&format!(" {options}"));
@@ -140,7 +161,8 @@ impl Git<'_> {
         line
     }
 
-    /// Runs a read-only git command in the checkout and returns its output, whatever the exit code. Fails on "dubious ownership".
+    /// Runs a read-only git command in the checkout and returns its output, whatever the exit code.
+    /// Fails on "dubious ownership".
     fn ask(&self, host: &mut Host, words: &[&str]) -> Result<Output, ModuleError> {
         self.answered(host.query(&self.words(true, words.iter().copied()))?)
     }
@@ -149,12 +171,20 @@ impl Git<'_> {
     /// wrong too. Otherwise returns the output unchanged.
     fn answered(&self, output: Output) -> Result<Output, ModuleError> {
         let said = output.errors();
-        let Some((_, after)) = said.split_once("detected dubious ownership in repository at '") else { return Ok(output) };
+        let Some((_, after)) = said.split_once("detected dubious ownership in repository at '")
+        else {
+            return Ok(output);
+        };
         let folder = after.split('\'').next().unwrap_or_default();
-        let failure =
-            Failure::new(format!("git refuses to work in {folder}: it belongs to another user than the one that this task runs as"));
+        let failure = Failure::new(format!(
+            "git refuses to work in {folder}: it belongs to another user than the one that this task runs as"
+        ));
         let trust = format!("git config --global --add safe.directory {folder}");
-        Err(failure.hint(format!("run the task as its owner (`become_user`), or have this user trust it: `{trust}`")).into())
+        Err(failure
+            .hint(format!(
+                "run the task as its owner (`become_user`), or have this user trust it: `{trust}`"
+            ))
+            .into())
     }
 
     /// Clones the repository if no checkout exists yet. With `clone: false`, only looks up the
@@ -162,26 +192,41 @@ impl Git<'_> {
     fn fresh(&self, host: &mut Host) -> Result<Outcome, ModuleError> {
         let args = self.args;
         let names = match self.remote(host, false) {
-            Err(ModuleError::Unknown(why)) if args.clone && args.dest.is_some() && !host.is_live() => return self.plan_clone(host, &why),
+            Err(ModuleError::Unknown(why))
+                if args.clone && args.dest.is_some() && !host.is_live() =>
+            {
+                return self.plan_clone(host, &why);
+            }
             names => names?,
         };
         let (after, is_branch) = self.wanted(&names)?;
         if args.clone && args.dest.is_some() && self.dest_is_occupied(host) {
-            let failure = Failure::new(format!("cannot clone to {}: it holds files already, and is no checkout", self.shown()));
+            let failure = Failure::new(format!(
+                "cannot clone to {}: it holds files already, and is no checkout",
+                self.shown()
+            ));
             return Err(failure.hint("is `dest` right? Move away what is there").into());
         }
-        let change = Change::new(Action::Create, "checkout", self.shown()).field("version", Value::Null, after.as_str());
+        let change = Change::new(Action::Create, "checkout", self.shown()).field(
+            "version",
+            Value::Null,
+            after.as_str(),
+        );
         if !args.clone || args.dest.is_none() {
             host.carry_out(change, &[])?;
             return Ok(self.outcome(None, Some(after)));
         }
         let dest = self.shown();
         let depth = args.depth.map(|depth| depth.to_string());
-        let separate = args.separate_git_dir.as_ref().map(|path| format!("--separate-git-dir={}", path.display()));
+        let separate = args
+            .separate_git_dir
+            .as_ref()
+            .map(|path| format!("--separate-git-dir={}", path.display()));
         let named = args.version != "HEAD"
-            && names
-                .iter()
-                .any(|(name, _)| name.strip_prefix("refs/heads/").or(name.strip_prefix("refs/tags/")) == Some(args.version.as_str()));
+            && names.iter().any(|(name, _)| {
+                name.strip_prefix("refs/heads/").or(name.strip_prefix("refs/tags/"))
+                    == Some(args.version.as_str())
+            });
         let mut words = vec!["clone", "--origin", &args.remote];
         words.extend(args.bare.then_some("--bare"));
         words.extend(args.single_branch.then_some("--single-branch"));
@@ -200,13 +245,20 @@ impl Git<'_> {
         if let Some(parent) = self.dest.parent() {
             steps.insert(0, Command::new(["mkdir", "-p", &parent.display().to_string()]));
         }
-        steps.extend(args.refspec.as_ref().map(|refspec| self.words(true, ["fetch", args.remote.as_str(), refspec.as_str()])));
+        steps.extend(
+            args.refspec
+                .as_ref()
+                .map(|refspec| self.words(true, ["fetch", args.remote.as_str(), refspec.as_str()])),
+        );
         if !args.bare && !is_branch && !named {
             steps.push(self.words(true, ["checkout", "--force", args.version.as_str()]));
         }
         host.carry_out(change, &steps)?;
         if let Some(path) = args.separate_git_dir.as_ref().filter(|_| !host.is_live()) {
-            host.leave_open(Some(&format!("{}/", path.display())), &format!("the checkout {}", self.shown()));
+            host.leave_open(
+                Some(&format!("{}/", path.display())),
+                &format!("the checkout {}", self.shown()),
+            );
         }
         self.verify(host, true)?;
         self.submodules(host)?;
@@ -218,12 +270,17 @@ impl Git<'_> {
         Ok(self.outcome(None, Some(after)))
     }
 
-    /// Plans the clone if the remote cannot be queried yet, because of `why`. The commit is unknown unless `version` is a full hash.
+    /// Plans the clone if the remote cannot be queried yet, because of `why`. The commit is unknown
+    /// unless `version` is a full hash.
     fn plan_clone(&self, host: &mut Host, why: &str) -> Result<Outcome, ModuleError> {
         let version = &self.args.version;
         let is_commit = version.len() == 40 && version.bytes().all(|byte| byte.is_ascii_hexdigit());
         let after = if is_commit { Value::str(version) } else { Value::unknown(why) };
-        let change = Change::new(Action::Create, "checkout", self.shown()).field("version", Value::Null, after.clone());
+        let change = Change::new(Action::Create, "checkout", self.shown()).field(
+            "version",
+            Value::Null,
+            after.clone(),
+        );
         host.carry_out(change, &[self.words(false, ["clone"])])?;
         Ok(Outcome::new().with("before", Value::Null).with("after", after))
     }
@@ -233,7 +290,8 @@ impl Git<'_> {
         host.files().names(&self.dest).ok().flatten().is_some_and(|names| !names.is_empty())
     }
 
-    /// Returns the full hash of HEAD after a checkout; in a plan or a bare repository, `after` unchanged.
+    /// Returns the full hash of HEAD after a checkout; in a plan or a bare repository, `after`
+    /// unchanged.
     fn checked_out_commit(&self, host: &mut Host, after: String) -> Result<String, ModuleError> {
         match host.is_live() && !self.args.bare {
             true => Ok(self.ask(host, &["rev-parse", "HEAD"])?.success_text().unwrap_or(after)),
@@ -241,17 +299,22 @@ impl Git<'_> {
         }
     }
 
-    /// Brings an existing checkout, whose HEAD is `before`, to the wanted version. Refuses to lose local work unless `force` is set.
+    /// Brings an existing checkout, whose HEAD is `before`, to the wanted version. Refuses to lose
+    /// local work unless `force` is set.
     fn update(&self, host: &mut Host, before: Option<String>) -> Result<Outcome, ModuleError> {
         let args = self.args;
         let status = self.ask(host, &["status", "--porcelain", "--untracked-files=no"])?;
-        let status = status.require(&format!("cannot tell whether {} has local changes", self.shown()))?;
+        let status =
+            status.require(&format!("cannot tell whether {} has local changes", self.shown()))?;
         let modified = !status.text().trim().is_empty();
         if modified && !args.force {
-            return Err(Failure::new(format!("Local modifications exist in the destination: {} (force=no).", self.shown()))
-                .hint("`force: true` gives them up")
-                .with("before", before)
-                .into());
+            return Err(Failure::new(format!(
+                "Local modifications exist in the destination: {} (force=no).",
+                self.shown()
+            ))
+            .hint("`force: true` gives them up")
+            .with("before", before)
+            .into());
         }
         let (moved, url) = self.moved(host)?;
         let names = self.remote(host, true)?;
@@ -270,7 +333,9 @@ impl Git<'_> {
         if modified {
             change = change.field("local changes", true, false);
         }
-        for (what, lost) in self.lost(host, &names, is_branch, before.as_deref().filter(|_| !same), &after)? {
+        for (what, lost) in
+            self.lost(host, &names, is_branch, before.as_deref().filter(|_| !same), &after)?
+        {
             change = change.field(what, lost.join("\n"), Value::Null);
         }
         change = self.tell_move(change, moved, url.as_deref());
@@ -288,9 +353,12 @@ impl Git<'_> {
         Ok(self.outcome(before, Some(after)).with("remote_url_changed", moved))
     }
 
-    /// Returns whether the checkout's remote URL differs from `repo`, and that URL if one is configured.
+    /// Returns whether the checkout's remote URL differs from `repo`, and that URL if one is
+    /// configured.
     fn moved(&self, host: &mut Host) -> Result<(bool, Option<String>), ModuleError> {
-        let url = self.ask(host, &["config", "--get", &format!("remote.{}.url", self.args.remote)])?.success_text();
+        let url = self
+            .ask(host, &["config", "--get", &format!("remote.{}.url", self.args.remote)])?
+            .success_text();
         Ok((url.as_deref() != Some(self.args.repo.as_str()), url))
     }
 
@@ -301,12 +369,17 @@ impl Git<'_> {
         }
         let before = url.map(without_password);
         match before.as_deref() == Some(&self.address.url) {
-            true => change.field("login", Value::from(url.map(str::to_owned)).into_secret(), Value::str(&self.args.repo).into_secret()),
+            true => change.field(
+                "login",
+                Value::from(url.map(str::to_owned)).into_secret(),
+                Value::str(&self.args.repo).into_secret(),
+            ),
             false => change.field("remote", before, self.address.url.as_str()),
         }
     }
 
-    /// Returns the untracked files and unpushed commits that moving to `after` would destroy, as labelled lists for the plan.
+    /// Returns the untracked files and unpushed commits that moving to `after` would destroy, as
+    /// labelled lists for the plan.
     ///
     /// # Errors
     /// There are any and `force` is not set.
@@ -323,18 +396,33 @@ impl Git<'_> {
         let files = self.lost_files(host, names, before, after)?;
         let commits = self.lost_commits(host, names, branch.as_deref())?;
         if !self.args.force && !files.is_empty() {
-            let message = format!("files in {} that git does not know would be overwritten: {}", self.shown(), files.join(", "));
-            return Err(Failure::new(message).hint("move them away; `force: true` gives them up").with("before", before).into());
+            let message = format!(
+                "files in {} that git does not know would be overwritten: {}",
+                self.shown(),
+                files.join(", ")
+            );
+            return Err(Failure::new(message)
+                .hint("move them away; `force: true` gives them up")
+                .with("before", before)
+                .into());
         }
         if !self.args.force && !commits.is_empty() {
-            let message = format!("{} has commits that no server has, and would lose them: {}", self.shown(), commits.join(", "));
-            return Err(Failure::new(message).hint("push them; `force: true` gives them up").with("before", before).into());
+            let message = format!(
+                "{} has commits that no server has, and would lose them: {}",
+                self.shown(),
+                commits.join(", ")
+            );
+            return Err(Failure::new(message)
+                .hint("push them; `force: true` gives them up")
+                .with("before", before)
+                .into());
         }
         let all = [("files git does not know", files), ("commits no server has", commits)];
         Ok(all.into_iter().filter(|(_, lost)| !lost.is_empty()).collect())
     }
 
-    /// Returns the commands that point the remote at `repo`; `how` is `add` or `set-url`. Credentials stay off the command line.
+    /// Returns the commands that point the remote at `repo`; `how` is `add` or `set-url`.
+    /// Credentials stay off the command line.
     fn move_to_repo(&self, how: &str) -> Vec<Command> {
         let set = |url: &str| self.words(true, ["remote", how, self.args.remote.as_str(), url]);
         if !self.address.has_login() {
@@ -344,10 +432,16 @@ impl Git<'_> {
     }
 
     /// Returns the commands that fetch, check out the version and hard-reset to `commit`.
-    fn to_version(&self, names: &[(String, String)], is_branch: bool, commit: &str) -> Vec<Command> {
+    fn to_version(
+        &self,
+        names: &[(String, String)],
+        is_branch: bool,
+        commit: &str,
+    ) -> Vec<Command> {
         let args = self.args;
         let depth = args.depth.map(|depth| format!("--depth={depth}"));
-        let from = if self.address.has_login() { self.address.url.as_str() } else { args.remote.as_str() };
+        let from =
+            if self.address.has_login() { self.address.url.as_str() } else { args.remote.as_str() };
         let mut words = vec!["fetch", "--force"];
         words.extend(depth.as_deref());
         let tracking = format!("+refs/heads/*:refs/remotes/{}/*", args.remote);
@@ -356,15 +450,28 @@ impl Git<'_> {
         let mut steps = vec![self.words(true, words)];
         match self.branch(names).filter(|_| is_branch) {
             Some(branch) => {
-                steps.push(self.words(true, ["checkout", "--force", "-B", &branch, &format!("refs/remotes/{}/{branch}", args.remote)]));
+                steps.push(self.words(
+                    true,
+                    [
+                        "checkout",
+                        "--force",
+                        "-B",
+                        &branch,
+                        &format!("refs/remotes/{}/{branch}", args.remote),
+                    ],
+                ));
             }
-            None => steps.push(self.words(true, ["checkout", "--force", if is_branch { commit } else { &args.version }])),
+            None => steps.push(self.words(
+                true,
+                ["checkout", "--force", if is_branch { commit } else { &args.version }],
+            )),
         }
         steps.push(self.words(true, ["reset", "--hard", commit]));
         steps
     }
 
-    /// Returns the commands that sync the submodules' URLs. Relative ones are resolved against the remote's URL without its credentials.
+    /// Returns the commands that sync the submodules' URLs. Relative ones are resolved against the
+    /// remote's URL without its credentials.
     fn addressed(&self) -> Vec<Command> {
         if !self.address.has_login() {
             return vec![self.words(true, ["submodule", "sync", "--recursive"])];
@@ -377,16 +484,20 @@ impl Git<'_> {
         ]
     }
 
-    /// Initialises and updates submodules that are not at their recorded commit, or all with `track_submodules`. Does nothing unless
-    /// `recursive` is set.
+    /// Initialises and updates submodules that are not at their recorded commit, or all with
+    /// `track_submodules`. Does nothing unless `recursive` is set.
     fn submodules(&self, host: &mut Host) -> Result<(), ModuleError> {
         let args = self.args;
         let listed = self.dest.join(".gitmodules");
-        if !args.recursive || args.bare || !matches!(host.files().stat_followed(&listed), Ok(Some(_))) {
+        if !args.recursive
+            || args.bare
+            || !matches!(host.files().stat_followed(&listed), Ok(Some(_)))
+        {
             return Ok(());
         }
         let status = self.ask(host, &["submodule", "status", "--recursive"])?.text();
-        let behind = args.track_submodules || status.lines().any(|line| line.starts_with(['-', '+', 'U']));
+        let behind =
+            args.track_submodules || status.lines().any(|line| line.starts_with(['-', '+', 'U']));
         if !behind {
             return Ok(());
         }
@@ -394,17 +505,26 @@ impl Git<'_> {
         // Without `--force`, git keeps untracked files in submodules.
         words.extend(args.force.then_some("--force"));
         words.extend(args.track_submodules.then_some("--remote"));
-        let steps: Vec<Command> = self.addressed().into_iter().chain([self.words(true, words)]).collect();
+        let steps: Vec<Command> =
+            self.addressed().into_iter().chain([self.words(true, words)]).collect();
         if args.track_submodules {
             host.carry_out_quietly(&steps)?;
             let now = self.ask(host, &["submodule", "status", "--recursive"])?.text();
             if now != status {
-                let change = Change::new(Action::Update, "submodules", self.shown()).field("versions", status, now);
+                let change = Change::new(Action::Update, "submodules", self.shown())
+                    .field("versions", status, now);
                 host.carry_out(change, &[])?;
             }
             return Ok(());
         }
-        host.carry_out(Change::new(Action::Update, "submodules", self.shown()).field("state", "behind", "checked out"), &steps)
+        host.carry_out(
+            Change::new(Action::Update, "submodules", self.shown()).field(
+                "state",
+                "behind",
+                "checked out",
+            ),
+            &steps,
+        )
     }
 
     /// Writes the archive if it is missing or the version changed.
@@ -419,7 +539,11 @@ impl Git<'_> {
         let mut words = vec!["archive", output.as_str()];
         words.extend(prefix.as_deref());
         words.push(after);
-        let change = Change::new(Action::Update, "archive", shown.as_str()).field("version", Value::Null, after);
+        let change = Change::new(Action::Update, "archive", shown.as_str()).field(
+            "version",
+            Value::Null,
+            after,
+        );
         host.carry_out(change, &[self.words(true, words)])
     }
 
@@ -428,11 +552,17 @@ impl Git<'_> {
         self.dest.display().to_string()
     }
 
-    /// Builds the result with the commits `before` and `after`; an abbreviated `after` is reported as unknown.
+    /// Builds the result with the commits `before` and `after`; an abbreviated `after` is reported
+    /// as unknown.
     fn outcome(&self, before: Option<String>, after: Option<String>) -> Outcome {
         // A plan cannot expand an abbreviated hash without fetching the commit.
-        let is_short = |name: &String| name.len() < 40 && name.chars().all(|c| c.is_ascii_hexdigit());
-        let after = if after.as_ref().is_some_and(is_short) { Value::unknown("after") } else { after.into() };
+        let is_short =
+            |name: &String| name.len() < 40 && name.chars().all(|c| c.is_ascii_hexdigit());
+        let after = if after.as_ref().is_some_and(is_short) {
+            Value::unknown("after")
+        } else {
+            after.into()
+        };
         Outcome::new().with("before", before).with("after", after)
     }
 }

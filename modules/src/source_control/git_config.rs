@@ -48,9 +48,21 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let scope = args.scope.unwrap_or(Scope::System);
     for (is, given, needed) in [
-        (scope == Scope::Local, args.repo.is_some(), "scope is local but all of the following are missing: repo"),
-        (scope == Scope::File, args.file.is_some(), "scope is file but all of the following are missing: file"),
-        (args.state == State::Present, args.value.is_some(), "state is present but all of the following are missing: value"),
+        (
+            scope == Scope::Local,
+            args.repo.is_some(),
+            "scope is local but all of the following are missing: repo",
+        ),
+        (
+            scope == Scope::File,
+            args.file.is_some(),
+            "scope is file but all of the following are missing: file",
+        ),
+        (
+            args.state == State::Present,
+            args.value.is_some(),
+            "state is present but all of the following are missing: value",
+        ),
     ] {
         if is && !given {
             return Err(ModuleError::failed(needed));
@@ -63,12 +75,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if let Some(repo) = repo
         && host.files().stat_followed(repo)?.is_none()
     {
-        return Err(host.premature(Failure::new(format!("the repository {} is not there", repo.display()))));
+        return Err(
+            host.premature(Failure::new(format!("the repository {} is not there", repo.display())))
+        );
     }
     let base = || {
         let mut argv = vec!["git".to_string(), "config".to_string(), "--includes".to_string()];
         match (&args.file, scope) {
-            (Some(file), Scope::File) => argv.extend(["--file".to_string(), file.display().to_string()]),
+            (Some(file), Scope::File) => {
+                argv.extend(["--file".to_string(), file.display().to_string()])
+            }
             _ => argv.push(format!("--{}", scope.word())),
         }
         argv
@@ -84,31 +100,52 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             0 => Ok(Value::list(output.text().split_terminator('\0').map(Value::str))),
             1 => Ok(Value::Null),
             // A missing file has no settings. For any other error, report git's own message.
-            128 if scope == Scope::File && output.errors().contains("unable to read config file") => Ok(Value::Null),
-            _ => Err(output.require("git config failed").err().unwrap_or_else(|| ModuleError::failed("git config failed"))),
+            128 if scope == Scope::File
+                && output.errors().contains("unable to read config file") =>
+            {
+                Ok(Value::Null)
+            }
+            _ => Err(output
+                .require("git config failed")
+                .err()
+                .unwrap_or_else(|| ModuleError::failed("git config failed"))),
         }
     };
     let place = match scope {
-        Scope::Local => args.repo.as_ref().map_or_else(String::new, |repo| repo.display().to_string()),
-        Scope::File => args.file.as_ref().map_or_else(String::new, |file| file.display().to_string()),
+        Scope::Local => {
+            args.repo.as_ref().map_or_else(String::new, |repo| repo.display().to_string())
+        }
+        Scope::File => {
+            args.file.as_ref().map_or_else(String::new, |file| file.display().to_string())
+        }
         scope => scope.word().to_string(),
     };
-    let setting = Setting { kind: "git setting", name: &format!("{} of {place}", args.name), field: "value" };
+    let setting =
+        Setting { kind: "git setting", name: &format!("{} of {place}", args.name), field: "value" };
     let now = host.setting(setting, observe)?;
     let there: Vec<Value> = now.as_list().unwrap_or_default().to_vec();
     let value = args.value.clone().unwrap_or_default();
     let has = there.contains(&Value::str(&value));
     let set = |how: &str| match host.secret {
-        true => written(&value, |value| command(&[how, &args.name, value]), command(&["--edit"])).to_vec(),
+        true => written(&value, |value| command(&[how, &args.name, value]), command(&["--edit"]))
+            .to_vec(),
         false => vec![command(&[how, &args.name, &value])],
     };
     let (wanted, steps) = match (args.state, args.add_mode) {
-        (State::Absent, _) if there.is_empty() => return Ok(Outcome::new().with("msg", "no setting to unset")),
+        (State::Absent, _) if there.is_empty() => {
+            return Ok(Outcome::new().with("msg", "no setting to unset"));
+        }
         (State::Absent, _) => (Value::Null, vec![command(&["--unset-all", &args.name])]),
         (State::Present, AddMode::Add) if has => return Ok(Outcome::new().with("msg", "")),
-        (State::Present, AddMode::ReplaceAll) if has && there.len() == 1 => return Ok(Outcome::new().with("msg", "")),
-        (State::Present, AddMode::Add) => (Value::list(there.into_iter().chain([Value::str(&value)])), set("--add")),
-        (State::Present, AddMode::ReplaceAll) => (Value::list([Value::str(&value)]), set("--replace-all")),
+        (State::Present, AddMode::ReplaceAll) if has && there.len() == 1 => {
+            return Ok(Outcome::new().with("msg", ""));
+        }
+        (State::Present, AddMode::Add) => {
+            (Value::list(there.into_iter().chain([Value::str(&value)])), set("--add"))
+        }
+        (State::Present, AddMode::ReplaceAll) => {
+            (Value::list([Value::str(&value)]), set("--replace-all"))
+        }
     };
     let settled = host.converge_setting(setting, &wanted, observe, |_| steps)?;
     let shown = |values: &Value| match values.as_list().unwrap_or_default() {
@@ -129,7 +166,9 @@ mod tests {
     #[test]
     fn settings_of_a_file() {
         let mut bench = Bench::new();
-        let of = |more: serde_json::Value| merged(json!({"name": "user.name", "scope": "file", "file": "/scratch/config"}), &more);
+        let of = |more: serde_json::Value| {
+            merged(json!({"name": "user.name", "scope": "file", "file": "/scratch/config"}), &more)
+        };
         let (outcome, _) = bench.law(&MODULE, of(json!({"value": "a b"})));
         assert_eq!(returned(&outcome, "msg"), "setting changed");
         assert_eq!(bench.read("config").unwrap(), "[user]\n\tname = a b\n");
@@ -141,7 +180,15 @@ mod tests {
         let (outcome, changes) = bench.apply(&MODULE, of(json!({"state": "absent"})));
         assert_eq!((returned(&outcome, "msg").as_str(), changes.len()), ("no setting to unset", 0));
         assert!(bench.failure(&MODULE, of(json!({}))).contains("missing: value"));
-        assert!(bench.failure(&MODULE, json!({"name": "a.b", "scope": "local", "value": "x"})).contains("missing: repo"));
-        assert!(bench.failure(&MODULE, of(json!({"name": "nosection", "value": "x"}))).contains("does not contain a section"));
+        assert!(
+            bench
+                .failure(&MODULE, json!({"name": "a.b", "scope": "local", "value": "x"}))
+                .contains("missing: repo")
+        );
+        assert!(
+            bench
+                .failure(&MODULE, of(json!({"name": "nosection", "value": "x"})))
+                .contains("does not contain a section")
+        );
     }
 }

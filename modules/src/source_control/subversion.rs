@@ -61,13 +61,23 @@ struct Info {
 
 impl Info {
     fn parse(text: &str) -> Option<Info> {
-        let field = |name: &str| text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": ")).map(str::to_string);
-        Some(Info { revision: field("Revision")?, url: field("URL")?, last: field("Last Changed Rev").unwrap_or_default() })
+        let field = |name: &str| {
+            text.lines()
+                .find_map(|line| line.strip_prefix(name)?.strip_prefix(": "))
+                .map(str::to_string)
+        };
+        Some(Info {
+            revision: field("Revision")?,
+            url: field("URL")?,
+            last: field("Last Changed Rev").unwrap_or_default(),
+        })
     }
 
     /// Formats the two lines that Ansible returns.
     fn shown(&self) -> Value {
-        Value::list([format!("Revision: {}", self.revision), format!("URL: {}", self.url)].map(Value::from))
+        Value::list(
+            [format!("Revision: {}", self.revision), format!("URL: {}", self.url)].map(Value::from),
+        )
     }
 }
 
@@ -80,10 +90,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             let message = "the destination directory must be specified unless checkout=no, update=no, and export=no";
             return Err(ModuleError::failed(message));
         }
-        return Ok(Outcome::new().with("after", format!("Revision: {}", remote(args, host, &args.repo)?.revision)));
+        return Ok(Outcome::new()
+            .with("after", format!("Revision: {}", remote(args, host, &args.repo)?.revision)));
     };
     if !(args.checkout || args.update || args.export) {
-        return Ok(Outcome::new().with("after", format!("Revision: {}", remote(args, host, &args.repo)?.revision)));
+        return Ok(Outcome::new()
+            .with("after", format!("Revision: {}", remote(args, host, &args.repo)?.revision)));
     }
     let there = host.files().stat_followed(dest)?.is_some();
     if args.export {
@@ -94,9 +106,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return if args.update { update(args, host, &shown, &before) } else { Ok(Outcome::new()) };
     }
     if there && !args.in_place {
-        return Err(Failure::new(format!("ERROR: {shown} folder already exists, but its not a subversion repository."))
-            .hint("`in_place: true` checks out over what is there")
-            .into());
+        return Err(Failure::new(format!(
+            "ERROR: {shown} folder already exists, but its not a subversion repository."
+        ))
+        .hint("`in_place: true` checks out over what is there")
+        .into());
     }
     if !args.checkout {
         return Ok(Outcome::new());
@@ -107,13 +121,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     words.extend([args.repo.as_str(), &shown]);
     let mut steps = vec![svn(args, words)];
     steps.extend((there && args.force).then(|| svn(args, ["revert", "-R", &target(&shown)])));
-    let change = Change::new(Action::Create, "checkout", shown).field("revision", Value::Null, after.revision.as_str());
+    let change = Change::new(Action::Create, "checkout", shown).field(
+        "revision",
+        Value::Null,
+        after.revision.as_str(),
+    );
     host.carry_out(change, &steps)?;
     Ok(Outcome::new().with("before", Value::Null).with("after", after.shown()))
 }
 
-/// Runs `svn export`. An export has no revision to compare, so an existing `dest` (`there`) is overwritten with `force` and is an error
-/// without.
+/// Runs `svn export`. An export has no revision to compare, so an existing `dest` (`there`) is
+/// overwritten with `force` and is an error without.
 fn export(args: &Args, host: &mut Host, dest: &str, there: bool) -> Result<Outcome, ModuleError> {
     let mut words = vec!["export", "-r", &args.revision];
     words.extend(args.force.then_some("--force"));
@@ -130,25 +148,36 @@ fn export(args: &Args, host: &mut Host, dest: &str, there: bool) -> Result<Outco
         return Ok(Outcome::new());
     }
     let after = remote(args, host, &args.repo)?;
-    let change = Change::new(Action::Create, "checkout", dest).field("revision", Value::Null, after.revision.as_str());
+    let change = Change::new(Action::Create, "checkout", dest).field(
+        "revision",
+        Value::Null,
+        after.revision.as_str(),
+    );
     host.carry_out(change, &[command])?;
     Ok(Outcome::new())
 }
 
-/// Updates or switches an existing checkout to the revision. Local changes are reverted with `force` and are an error without.
+/// Updates or switches an existing checkout to the revision. Local changes are reverted with
+/// `force` and are an error without.
 fn update(args: &Args, host: &mut Host, dest: &str, before: &Info) -> Result<Outcome, ModuleError> {
     let place = target(dest);
-    let status = host.query(&svn(args, ["status", "--quiet", "--ignore-externals", &place]))?.require("cannot look at the checkout")?;
+    let status = host
+        .query(&svn(args, ["status", "--quiet", "--ignore-externals", &place]))?
+        .require("cannot look at the checkout")?;
     let modified = !status.text().trim().is_empty();
     if modified && !args.force {
-        return Err(Failure::new("ERROR: modified files exist in the repository.").hint("`force: true` gives them up").into());
+        return Err(Failure::new("ERROR: modified files exist in the repository.")
+            .hint("`force: true` gives them up")
+            .into());
     }
     let url = if args.switch { args.repo.trim_end_matches('/') } else { before.url.as_str() };
     let after = remote(args, host, url)?;
     let moved = before.url != after.url;
     let mut steps = Vec::new();
     steps.extend(modified.then(|| svn(args, ["revert", "-R", &place])));
-    steps.extend(moved.then(|| svn(args, ["switch", "--revision", args.revision.as_str(), url, dest])));
+    steps.extend(
+        moved.then(|| svn(args, ["switch", "--revision", args.revision.as_str(), url, dest])),
+    );
     steps.extend((!moved).then(|| svn(args, ["update", "-r", args.revision.as_str(), &place])));
     let mut change = Change::new(Action::Update, "checkout", dest);
     if before.last != after.last {
@@ -169,26 +198,36 @@ fn update(args: &Args, host: &mut Host, dest: &str, before: &Info) -> Result<Out
     Ok(Outcome::new().with("before", before.shown()).with("after", after.shown()))
 }
 
-/// Appends `@` to a path whose last component contains one, which svn would otherwise read as a peg revision.
+/// Appends `@` to a path whose last component contains one, which svn would otherwise read as a peg
+/// revision.
 fn target(folder: &str) -> String {
-    if folder.rsplit('/').next().is_some_and(|name| name.contains('@')) { format!("{folder}@") } else { folder.to_string() }
+    if folder.rsplit('/').next().is_some_and(|name| name.contains('@')) {
+        format!("{folder}@")
+    } else {
+        folder.to_string()
+    }
 }
 
 /// Runs `svn info` on the repository URL at the task's revision.
 fn remote(args: &Args, host: &mut Host, url: &str) -> Result<Info, ModuleError> {
     let output = host.query(&svn(args, ["info", "-r", &args.revision, url]))?;
     let text = output.require(&format!("cannot ask the repository {url}"))?.text();
-    Info::parse(&text).ok_or_else(|| ModuleError::failed(format!("`svn info` says nothing of {url}: {text}")))
+    Info::parse(&text)
+        .ok_or_else(|| ModuleError::failed(format!("`svn info` says nothing of {url}: {text}")))
 }
 
-/// Runs the given `svn info` command and parses its output; `None` if it fails, as it does outside a checkout.
+/// Runs the given `svn info` command and parses its output; `None` if it fails, as it does outside
+/// a checkout.
 fn info(host: &mut Host, command: &Command) -> Result<Option<Info>, ModuleError> {
     let output = host.query(command)?;
     Ok(Info::parse(&output.text()).filter(|_| output.success()))
 }
 
 fn svn<'w>(args: &Args, words: impl IntoIterator<Item = &'w str>) -> Command {
-    let program = args.executable.as_ref().map_or_else(|| "svn".to_string(), |path| path.display().to_string());
+    let program = args
+        .executable
+        .as_ref()
+        .map_or_else(|| "svn".to_string(), |path| path.display().to_string());
     let mut argv = vec![program, "--non-interactive".into(), "--no-auth-cache".into()];
     argv.extend((!args.validate_certs).then(|| "--trust-server-cert".to_string()));
     argv.extend(args.username.iter().flat_map(|name| ["--username".to_string(), name.clone()]));
@@ -225,30 +264,45 @@ esac
         bench.program("svn", SVN);
         let args = |revision: u8, force: bool| json!({"repo": "file:///r", "dest": "/scratch/here", "revision": revision, "executable": "/scratch/svn", "force": force});
         let (outcome, _) = bench.law(&MODULE, args(1, false));
-        assert_eq!((returned(&outcome, "before").as_str(), bench.read("here/at").as_deref()), ("None", Some("1\n")));
+        assert_eq!(
+            (returned(&outcome, "before").as_str(), bench.read("here/at").as_deref()),
+            ("None", Some("1\n"))
+        );
         let (outcome, _) = bench.law(&MODULE, args(2, false));
         assert_eq!(returned(&outcome, "before"), "['Revision: 1', 'URL: file:///r']");
         assert_eq!(returned(&outcome, "after"), "['Revision: 2', 'URL: file:///r']");
         bench.write("here/modified", "M f\n");
-        assert_eq!(bench.failure(&MODULE, args(2, false)), "ERROR: modified files exist in the repository.");
+        assert_eq!(
+            bench.failure(&MODULE, args(2, false)),
+            "ERROR: modified files exist in the repository."
+        );
         bench.law(&MODULE, args(2, true));
         assert_eq!(bench.read("here/modified"), None);
         bench.write("other/f", "");
-        let other = json!({"repo": "file:///r", "dest": "/scratch/other", "executable": "/scratch/svn"});
+        let other =
+            json!({"repo": "file:///r", "dest": "/scratch/other", "executable": "/scratch/svn"});
         assert!(bench.failure(&MODULE, other).contains("not a subversion repository"));
     }
 
     #[test]
     fn names_with_an_at_are_no_revisions() {
-        assert_eq!(["/srv/a@b", "/srv/a@b/c", "/srv/a"].map(target), ["/srv/a@b@", "/srv/a@b/c", "/srv/a"]);
+        assert_eq!(
+            ["/srv/a@b", "/srv/a@b/c", "/srv/a"].map(target),
+            ["/srv/a@b@", "/srv/a@b/c", "/srv/a"]
+        );
     }
 
     #[test]
     fn passwords_are_no_words_of_the_line() {
-        let given = Value::from_json(&json!({"repo": "u", "username": "me", "password": "secret", "validate_certs": true}));
+        let given = Value::from_json(
+            &json!({"repo": "u", "username": "me", "password": "secret", "validate_certs": true}),
+        );
         let args = Args::parse("subversion", given.as_map().expect("an object")).expect("valid");
         let command = svn(&args, ["info", "u"]);
-        assert_eq!(command.line(), "svn --non-interactive --no-auth-cache --username me --password-from-stdin info u");
+        assert_eq!(
+            command.line(),
+            "svn --non-interactive --no-auth-cache --username me --password-from-stdin info u"
+        );
         assert_eq!(command.stdin.as_deref(), Some(&b"secret"[..]));
     }
 }

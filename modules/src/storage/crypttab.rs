@@ -45,9 +45,17 @@ struct Line([String; 4]);
 
 impl Line {
     fn parse(text: &str) -> Option<Line> {
-        let mut words = text.split_ascii_whitespace().map(str::to_string).filter(|_| !text.trim_start().starts_with('#'));
+        let mut words = text
+            .split_ascii_whitespace()
+            .map(str::to_string)
+            .filter(|_| !text.trim_start().starts_with('#'));
         let (name, device) = (words.next()?, words.next()?);
-        Some(Line([name, device, words.next().unwrap_or_else(|| "none".into()), words.next().unwrap_or_default()]))
+        Some(Line([
+            name,
+            device,
+            words.next().unwrap_or_else(|| "none".into()),
+            words.next().unwrap_or_default(),
+        ]))
     }
     /// Formats the crypttab line. Fails if a field contains whitespace, for which crypttab(5) has
     /// no escape.
@@ -63,12 +71,21 @@ impl Line {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let name = args.name.trim_start_matches("/dev/mapper/");
     let given = args.opts.as_deref().unwrap_or_default();
-    if args.state != State::Absent && args.backing_device.is_none() && args.password.is_none() && args.opts.is_none() {
-        return Err(ModuleError::failed("expected one or more of 'backing_device', 'password' or 'opts'"));
+    if args.state != State::Absent
+        && args.backing_device.is_none()
+        && args.password.is_none()
+        && args.opts.is_none()
+    {
+        return Err(ModuleError::failed(
+            "expected one or more of 'backing_device', 'password' or 'opts'",
+        ));
     }
     let path = host.resolve(&args.path)?;
     let mut lines = host.lines(&path)?;
-    let found = lines.texts().enumerate().find_map(|(at, text)| Some((at, Line::parse(text).filter(|line| line.0[0] == name)?)));
+    let found = lines
+        .texts()
+        .enumerate()
+        .find_map(|(at, text)| Some((at, Line::parse(text).filter(|line| line.0[0] == name)?)));
     let message = match (args.state, found) {
         (State::Absent, Some((at, _))) => {
             lines.remove(at);
@@ -79,7 +96,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             let Some(device) = &args.backing_device else {
                 return Err(Failure::new("'backing_device' required to add a new entry").into());
             };
-            let password = args.password.as_ref().map_or_else(|| "none".into(), |path| path.display().to_string());
+            let password = args
+                .password
+                .as_ref()
+                .map_or_else(|| "none".into(), |path| path.display().to_string());
             lines.push(&Line([name.into(), device.clone(), password, given.into()]).written()?)?;
             "added line"
         }
@@ -90,7 +110,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 State::OptsAbsent => line.0[3] = remove_options(&old.0[3], given),
                 _ => {
                     line.0[1] = args.backing_device.clone().unwrap_or(line.0[1].clone());
-                    line.0[2] = args.password.as_ref().map_or(line.0[2].clone(), |path| path.display().to_string());
+                    line.0[2] = args
+                        .password
+                        .as_ref()
+                        .map_or(line.0[2].clone(), |path| path.display().to_string());
                     line.0[3] = args.opts.clone().unwrap_or(line.0[3].clone());
                 }
             }
@@ -106,11 +129,23 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     };
     if message != "?" {
-        host.edit(&path, Content::of(lines.bytes()), Desired { follow: true, ..Desired::default() }, false, None)?;
+        host.edit(
+            &path,
+            Content::of(lines.bytes()),
+            Desired { follow: true, ..Desired::default() },
+            false,
+            None,
+        )?;
     }
     let password = args.password.as_ref().map(|path| path.display().to_string());
-    let outcome = Outcome::new().with("msg", message).with("name", args.name.as_str()).with("path", args.path.display().to_string());
-    let outcome = outcome.with("backing_device", args.backing_device.clone()).with("password", password).with("opts", args.opts.clone());
+    let outcome = Outcome::new()
+        .with("msg", message)
+        .with("name", args.name.as_str())
+        .with("path", args.path.display().to_string());
+    let outcome = outcome
+        .with("backing_device", args.backing_device.clone())
+        .with("password", password)
+        .with("opts", args.opts.clone());
     host.describe(&path, outcome)
 }
 
@@ -123,7 +158,8 @@ fn options(text: &str) -> impl Iterator<Item = &str> {
     text.split(',').map(str::trim).filter(|option| !option.is_empty() && *option != "none")
 }
 
-/// Merges the comma-separated options `given` into `there`, replacing those of the same name and appending the others.
+/// Merges the comma-separated options `given` into `there`, replacing those of the same name and
+/// appending the others.
 fn with(there: &str, given: &str) -> String {
     let mut all: Vec<&str> = options(there).collect();
     for option in options(given) {
@@ -135,9 +171,13 @@ fn with(there: &str, given: &str) -> String {
     all.join(",")
 }
 
-/// Removes the options named in `given` from the comma-separated list `there`, whatever their values.
+/// Removes the options named in `given` from the comma-separated list `there`, whatever their
+/// values.
 fn remove_options(there: &str, given: &str) -> String {
-    options(there).filter(|known| !options(given).any(|option| key(option) == key(known))).collect::<Vec<_>>().join(",")
+    options(there)
+        .filter(|known| !options(given).any(|option| key(option) == key(known)))
+        .collect::<Vec<_>>()
+        .join(",")
 }
 
 #[cfg(test)]
@@ -149,28 +189,58 @@ mod tests {
     #[test]
     fn lines_and_options_come_and_go() {
         for (given, message, line) in [
-            (json!({"name": "home", "state": "present", "opts": "luks"}), "updated line", "home UUID=1 none luks\n"),
-            (json!({"name": "/dev/mapper/home", "state": "present", "password": "/k"}), "updated line", "home UUID=1 /k luks,discard\n"),
-            (json!({"name": "home", "state": "opts_present", "opts": "discard"}), "?", "home UUID=1 none luks,discard\n"),
+            (
+                json!({"name": "home", "state": "present", "opts": "luks"}),
+                "updated line",
+                "home UUID=1 none luks\n",
+            ),
+            (
+                json!({"name": "/dev/mapper/home", "state": "present", "password": "/k"}),
+                "updated line",
+                "home UUID=1 /k luks,discard\n",
+            ),
+            (
+                json!({"name": "home", "state": "opts_present", "opts": "discard"}),
+                "?",
+                "home UUID=1 none luks,discard\n",
+            ),
             (
                 json!({"name": "swap", "state": "opts_present", "opts": "cipher=x,new"}),
                 "updated options",
                 "swap /dev/b /dev/urandom swap,cipher=x,new\n",
             ),
-            (json!({"name": "swap", "state": "opts_absent", "opts": "cipher"}), "removed options", "swap /dev/b /dev/urandom swap\n"),
-            (json!({"name": "new", "state": "present", "backing_device": "/dev/x"}), "added line", "new /dev/x\n"),
+            (
+                json!({"name": "swap", "state": "opts_absent", "opts": "cipher"}),
+                "removed options",
+                "swap /dev/b /dev/urandom swap\n",
+            ),
+            (
+                json!({"name": "new", "state": "present", "backing_device": "/dev/x"}),
+                "added line",
+                "new /dev/x\n",
+            ),
             (json!({"name": "home", "state": "absent"}), "removed line", "# head\nswap"),
             (json!({"name": "none", "state": "absent"}), "?", "# head\n"),
         ] {
             let mut bench = Bench::new();
-            bench.write("crypttab", "# head\nhome UUID=1 none luks,discard\nswap /dev/b /dev/urandom swap,cipher=aes\n");
+            bench.write(
+                "crypttab",
+                "# head\nhome UUID=1 none luks,discard\nswap /dev/b /dev/urandom swap,cipher=aes\n",
+            );
             let mut args = given.clone();
             args["path"] = json!("/scratch/crypttab");
             let (outcome, _) = bench.law(&MODULE, args);
             assert_eq!(returned(&outcome, "msg"), message, "{given}");
-            assert!(bench.read("crypttab").unwrap().contains(line), "{given}: {:?}", bench.read("crypttab"));
+            assert!(
+                bench.read("crypttab").unwrap().contains(line),
+                "{given}: {:?}",
+                bench.read("crypttab")
+            );
         }
-        let failure = Bench::new().failure(&MODULE, json!({"name": "new", "state": "present", "opts": "a", "path": "/scratch/none"}));
+        let failure = Bench::new().failure(
+            &MODULE,
+            json!({"name": "new", "state": "present", "opts": "a", "path": "/scratch/none"}),
+        );
         assert!(failure.contains("'backing_device' required"));
     }
 }

@@ -45,7 +45,9 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    if host.files().stat_followed(Path::new(&args.dev))?.is_none() && !host.is_planned_device(&args.dev) {
+    if host.files().stat_followed(Path::new(&args.dev))?.is_none()
+        && !host.is_planned_device(&args.dev)
+    {
         if args.state == State::Absent {
             return Ok(Outcome::new());
         }
@@ -60,7 +62,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return absent(args, setting, host);
     }
     let Some(fstype) = &args.fstype else {
-        return Err(ModuleError::failed("state is present but all of the following are missing: fstype"));
+        return Err(ModuleError::failed(
+            "state is present but all of the following are missing: fstype",
+        ));
     };
     let kind = if fstype == "lvm" { "LVM2_member" } else { fstype };
     let now = host.setting(setting, observe)?;
@@ -75,19 +79,25 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let found = if now == Value::Null { Vec::new() } else { host.signatures(&args.dev)? };
     if now != Value::Null && !args.force {
-        let message = format!("'{}' is already used as {now}, use force=true to overwrite", args.dev);
-        return Err(host.unless_prevented(Failure::new(message).hint("what is on it would be lost; is it the right device?")));
+        let message =
+            format!("'{}' is already used as {now}, use force=true to overwrite", args.dev);
+        return Err(host.unless_prevented(
+            Failure::new(message).hint("what is on it would be lost; is it the right device?"),
+        ));
     }
     let command = mkfs_command(args, kind, now != Value::Null)?;
     // Check for the tool before wiping anything.
-    let program = if command.argv[0] == "mkfs" { format!("mkfs.{kind}") } else { command.argv[0].clone() };
+    let program =
+        if command.argv[0] == "mkfs" { format!("mkfs.{kind}") } else { command.argv[0].clone() };
     if !host.has_program(&program) {
-        return Err(host.missing_program(&program, "install the package with the tools of this file system"));
+        return Err(host
+            .missing_program(&program, "install the package with the tools of this file system"));
     }
     host.require_unused(&args.dev)?;
     // Wipe first: old file system or partition table signatures at other offsets would survive and
     // conflict with the new one.
-    let mut steps: Vec<Command> = (!found.is_empty()).then(|| wipe(&args.dev)).into_iter().collect();
+    let mut steps: Vec<Command> =
+        (!found.is_empty()).then(|| wipe(&args.dev)).into_iter().collect();
     steps.push(command);
     if now == Value::str(kind) {
         // `force` recreates the file system even if the type already matches.
@@ -107,7 +117,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 fn effective_uuid<'a>(args: &'a Args, kind: &str) -> Option<&'a str> {
     let flag = if kind == "LVM2_member" { "-u" } else { "-U" };
     let mut options = args.opts.iter().flat_map(|options| options.split_whitespace());
-    let is_overridden = options.any(|option| option.starts_with(flag) || option.starts_with("--uuid") || option.contains("uuid="));
+    let is_overridden = options.any(|option| {
+        option.starts_with(flag) || option.starts_with("--uuid") || option.contains("uuid=")
+    });
     args.uuid.as_deref().filter(|_| !is_overridden)
 }
 
@@ -118,19 +130,27 @@ pub(crate) fn wipe(device: &str) -> Command {
     Command::new(["wipefs", "--all", "--force", "--", device])
 }
 
-/// Implements `state: absent`: wipes the file system's signatures but leaves a partition table. Refuses a device that is in use.
+/// Implements `state: absent`: wipes the file system's signatures but leaves a partition table.
+/// Refuses a device that is in use.
 fn absent(args: &Args, setting: Setting<'_>, host: &mut Host) -> Result<Outcome, ModuleError> {
     let observe = |host: &mut Host| {
         let found = host.signatures(&args.dev)?;
-        Ok(if found.iter().all(|kind| is_table(kind)) { Value::Null } else { probe_device(&args.dev, host)? })
+        Ok(if found.iter().all(|kind| is_table(kind)) {
+            Value::Null
+        } else {
+            probe_device(&args.dev, host)?
+        })
     };
     if host.setting(setting, observe)? == Value::Null {
         return Ok(Outcome::new());
     }
     host.require_unused(&args.dev)?;
     let found = host.signatures(&args.dev)?;
-    let (tables, own): (Vec<String>, Vec<String>) = found.into_iter().partition(|kind| is_table(kind));
-    let act = |_: &Value| vec![Command::new(["wipefs", "--all", "--types", &own.join(","), "--", &args.dev])];
+    let (tables, own): (Vec<String>, Vec<String>) =
+        found.into_iter().partition(|kind| is_table(kind));
+    let act = |_: &Value| {
+        vec![Command::new(["wipefs", "--all", "--types", &own.join(","), "--", &args.dev])]
+    };
     host.converge_setting(setting, &Value::Null, observe, act)?;
     host.foresee_signatures(&args.dev, &tables.iter().map(String::as_str).collect::<Vec<_>>());
     Ok(Outcome::new())
@@ -149,7 +169,8 @@ fn probe_device(device: &str, host: &mut Host) -> Result<Value, ModuleError> {
     })
 }
 
-/// Builds the `mkfs`, `mkswap` or `pvcreate` command for the type `kind`; `replace` adds its force flag.
+/// Builds the `mkfs`, `mkswap` or `pvcreate` command for the type `kind`; `replace` adds its force
+/// flag.
 fn mkfs_command(args: &Args, kind: &str, replace: bool) -> Result<Command, ModuleError> {
     let (program, force, uuid): (&[&str], &str, &str) = match kind {
         "ext2" | "ext3" | "ext4" | "ext4dev" => (&["mkfs", "-t", kind], "-F", "-U"),
@@ -162,17 +183,30 @@ fn mkfs_command(args: &Args, kind: &str, replace: bool) -> Result<Command, Modul
         "swap" => (&["mkswap"], "-f", "-U"),
         "LVM2_member" => (&["pvcreate"], "-f", "-u"),
         "bcachefs" => (&["mkfs.bcachefs"], "--force", "--uuid"),
-        _ => return Err(Failure::new(format!("module does not support this filesystem ({kind}) yet")).into()),
+        _ => {
+            return Err(Failure::new(format!(
+                "module does not support this filesystem ({kind}) yet"
+            ))
+            .into());
+        }
     };
     let mut argv: Vec<String> = program.iter().map(|w| w.to_string()).collect();
     argv.extend((replace || kind.starts_with("ext")).then(|| force.to_string()));
     // A new file system gets a random UUID anyway, and only mke2fs accepts keywords such as
     // `random`.
-    if let Some(id) = effective_uuid(args, kind).filter(|id| kind.starts_with("ext") || !uuid::is_generated(id)) {
+    if let Some(id) =
+        effective_uuid(args, kind).filter(|id| kind.starts_with("ext") || !uuid::is_generated(id))
+    {
         argv.extend((kind == "LVM2_member").then(|| "--norestorefile".to_string()));
         match uuid {
-            "" => return Err(ModuleError::failed(format!("a file system of type {kind} takes no uuid"))),
-            flag if flag.ends_with('=') => argv.extend(format!("{flag}{id}").split(' ').map(String::from)),
+            "" => {
+                return Err(ModuleError::failed(format!(
+                    "a file system of type {kind} takes no uuid"
+                )));
+            }
+            flag if flag.ends_with('=') => {
+                argv.extend(format!("{flag}{id}").split(' ').map(String::from))
+            }
             flag => argv.extend([flag.to_string(), id.to_string()]),
         }
     }
@@ -183,33 +217,50 @@ fn mkfs_command(args: &Args, kind: &str, replace: bool) -> Result<Command, Modul
 
 /// Returns the size in bytes of a device or image file.
 fn capacity(device: &str, host: &mut Host) -> Result<i64, ModuleError> {
-    if let Some(stat) = host.files().stat_followed(Path::new(device))?.filter(|stat| stat.kind == FileKind::File) {
+    if let Some(stat) =
+        host.files().stat_followed(Path::new(device))?.filter(|stat| stat.kind == FileKind::File)
+    {
         return Ok(i64::try_from(stat.size).unwrap_or(i64::MAX));
     }
-    let said = host.query(&Command::new(["blockdev", "--getsize64", device]))?.require("the device's size is not known")?.text();
-    said.trim().parse().map_err(|_| ModuleError::failed(format!("blockdev says {:?} of the size of {device}", said.trim())))
+    let said = host
+        .query(&Command::new(["blockdev", "--getsize64", device]))?
+        .require("the device's size is not known")?
+        .text();
+    said.trim().parse().map_err(|_| {
+        ModuleError::failed(format!("blockdev says {:?} of the size of {device}", said.trim()))
+    })
 }
 
 /// Grows the file system to the size of its device, if the type is supported.
 fn grow(args: &Args, kind: &str, host: &mut Host) -> Result<(), ModuleError> {
     let setting = Setting { kind: "file system", name: &args.dev, field: "size" };
-    let number = |text: &str, key: &str| text.lines().find_map(|l| l.trim().strip_prefix(key)?.trim().parse::<i64>().ok());
+    let number = |text: &str, key: &str| {
+        text.lines().find_map(|l| l.trim().strip_prefix(key)?.trim().parse::<i64>().ok())
+    };
     match kind {
         "ext2" | "ext3" | "ext4" => {
             let device = capacity(&args.dev, host)?;
             let observe = |host: &mut Host| {
                 let text = host.query(&Command::new(["dumpe2fs", "-h", &args.dev]))?.text();
-                let (blocks, size) = (number(&text, "Block count:").unwrap_or(0), number(&text, "Block size:").unwrap_or(1));
+                let (blocks, size) = (
+                    number(&text, "Block count:").unwrap_or(0),
+                    number(&text, "Block size:").unwrap_or(1),
+                );
                 // A remainder of less than one block is unusable.
                 Ok(Value::from(if device - blocks * size < size { device } else { blocks * size }))
             };
             let act = |_: &Value| vec![Command::new(["resize2fs", &args.dev])];
             host.converge_setting(setting, &Value::from(device), observe, act).map(|_| ())
         }
-        "LVM2_member" => {
-            host.execute(&Command::new(["pvresize", &args.dev]).whole())?.map(|o| o.require("pvresize failed")).transpose().map(|_| ())
+        "LVM2_member" => host
+            .execute(&Command::new(["pvresize", &args.dev]).whole())?
+            .map(|o| o.require("pvresize failed"))
+            .transpose()
+            .map(|_| ()),
+        _ => {
+            Err(Failure::new(format!("module does not support resizing {kind} filesystem yet"))
+                .into())
         }
-        _ => Err(Failure::new(format!("module does not support resizing {kind} filesystem yet")).into()),
     }
 }
 
@@ -231,7 +282,8 @@ mod tests {
     #[test]
     fn an_image_is_written_over_only_by_force() {
         let mut bench = crate::tests::bench::Bench::new();
-        if !["mkfs.ext4", "wipefs", "mkswap"].iter().all(|program| bench.host.has_program(program)) {
+        if !["mkfs.ext4", "wipefs", "mkswap"].iter().all(|program| bench.host.has_program(program))
+        {
             return;
         }
         // A partition table with one Linux partition.
@@ -243,13 +295,21 @@ mod tests {
         let planned = bench.run(false, &MODULE, given("ext4", false)).result;
         let message = bench.failure(&MODULE, given("ext4", false));
         assert!(planned.is_err() && message.contains("a table of partitions (dos)"), "{message}");
-        assert!(bench.run(true, &MODULE, json!({"dev": "/scratch/disk", "state": "absent"})).changes.is_empty());
+        assert!(
+            bench
+                .run(true, &MODULE, json!({"dev": "/scratch/disk", "state": "absent"}))
+                .changes
+                .is_empty()
+        );
         assert!(std::fs::read(bench.path("disk")).unwrap() == disk);
         let (_, changes) = bench.apply(&MODULE, given("swap", true));
         assert_eq!(changes[0].fields[0].before.to_string(), "a table of partitions (dos)");
         bench.law(&MODULE, given("swap", false));
         let message = bench.failure(&MODULE, given("ext4", false));
-        assert!(message.ends_with("is already used as swap, use force=true to overwrite"), "{message}");
+        assert!(
+            message.ends_with("is already used as swap, use force=true to overwrite"),
+            "{message}"
+        );
         bench.law(&MODULE, json!({"dev": "/scratch/disk", "state": "absent"}));
         let (_, changes) = bench.law(&MODULE, given("ext4", false));
         assert_eq!(changes.len(), 1);
@@ -258,11 +318,20 @@ mod tests {
     #[test]
     fn programs_that_make_them() {
         let line = |json: serde_json::Value, kind: &str, replace: bool| {
-            let args = Args::parse("filesystem", Value::from_json(&json).as_map().unwrap()).unwrap();
-            mkfs_command(&args, kind, replace).map(|c| c.line()).unwrap_or_else(|_| "refused".into())
+            let args =
+                Args::parse("filesystem", Value::from_json(&json).as_map().unwrap()).unwrap();
+            mkfs_command(&args, kind, replace)
+                .map(|c| c.line())
+                .unwrap_or_else(|_| "refused".into())
         };
-        assert_eq!(line(json!({"dev": "/dev/x", "opts": "-L data"}), "ext4", false), "mkfs -t ext4 -F -L data /dev/x");
-        assert_eq!(line(json!({"dev": "/dev/x", "uuid": "u"}), "xfs", true), "mkfs.xfs -f -m uuid=u /dev/x");
+        assert_eq!(
+            line(json!({"dev": "/dev/x", "opts": "-L data"}), "ext4", false),
+            "mkfs -t ext4 -F -L data /dev/x"
+        );
+        assert_eq!(
+            line(json!({"dev": "/dev/x", "uuid": "u"}), "xfs", true),
+            "mkfs.xfs -f -m uuid=u /dev/x"
+        );
         assert_eq!(line(json!({"dev": "/dev/x"}), "swap", false), "mkswap /dev/x");
         assert_eq!(line(json!({"dev": "/dev/x"}), "zfs", false), "refused");
     }
@@ -270,20 +339,30 @@ mod tests {
     #[test]
     fn an_existing_file_system_gets_the_uuid() {
         let mut bench = crate::tests::bench::Bench::new();
-        if !["mkfs.ext4", "tune2fs", "blkid", "wipefs", "mkswap", "swaplabel"].iter().all(|program| bench.host.has_program(program)) {
+        if !["mkfs.ext4", "tune2fs", "blkid", "wipefs", "mkswap", "swaplabel"]
+            .iter()
+            .all(|program| bench.host.has_program(program))
+        {
             return;
         }
-        let (old, new) = ("11111111-1111-4111-8111-111111111111", "AAAAAAAA-2222-4222-8222-222222222222");
+        let (old, new) =
+            ("11111111-1111-4111-8111-111111111111", "AAAAAAAA-2222-4222-8222-222222222222");
         for fstype in ["ext4", "swap"] {
             bench.write(fstype, vec![0; 8 << 20]);
             let args = |uuid: &str| json!({"dev": format!("/scratch/{fstype}"), "fstype": fstype, "uuid": uuid});
             bench.law(&MODULE, args(old));
             let (_, changes) = bench.law(&MODULE, args(new));
             let field = &changes[0].fields[0];
-            assert_eq!((field.before.to_string(), field.after.to_string()), (old.to_string(), new.to_lowercase()));
+            assert_eq!(
+                (field.before.to_string(), field.after.to_string()),
+                (old.to_string(), new.to_lowercase())
+            );
         }
         let random = json!({"dev": "/scratch/ext4", "fstype": "ext4", "uuid": "random"});
         bench.apply(&MODULE, random.clone());
-        assert_ne!(bench.apply(&MODULE, random).1[0].fields[0].before.to_string(), new.to_lowercase());
+        assert_ne!(
+            bench.apply(&MODULE, random).1[0].fields[0].before.to_string(),
+            new.to_lowercase()
+        );
     }
 }

@@ -64,7 +64,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let needs = matches!(args.state, State::Mounted | State::Present | State::Ephemeral);
     if needs && (args.src.is_none() || args.fstype.is_none()) {
         let missing = if args.src.is_none() { "src" } else { "fstype" };
-        return Err(Failure::new(format!("`mount` with state {} needs the argument `{missing}`", args.state.word())).into());
+        return Err(Failure::new(format!(
+            "`mount` with state {} needs the argument `{missing}`",
+            args.state.word()
+        ))
+        .into());
     }
     if needs {
         // Stop early if it is unknown whether the mount point exists, so that the task is not
@@ -76,7 +80,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let swap = line.fstype == "swap";
     let mut backup = None;
     match args.state {
-        State::Present => backup = host.mounts().converge_fstab(&fstab, &line, true, args.backup)?.1,
+        State::Present => {
+            backup = host.mounts().converge_fstab(&fstab, &line, true, args.backup)?.1
+        }
         State::Mounted => {
             let before = host.files().read(&fstab)?;
             let (changed, kept) = host.mounts().converge_fstab(&fstab, &line, true, args.backup)?;
@@ -93,7 +99,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         State::Ephemeral => host.mounts().mount_for_now(&line)?,
         State::Remounted => host.mounts().remount(&line)?,
         State::Unmounted => host.mounts().unmount(&line)?,
-        State::AbsentFromFstab => backup = host.mounts().converge_fstab(&fstab, &line, false, args.backup)?.1,
+        State::AbsentFromFstab => {
+            backup = host.mounts().converge_fstab(&fstab, &line, false, args.backup)?.1
+        }
         State::Absent => {
             // Unmount first, so that a busy file system keeps its fstab entry.
             host.mounts().unmount(&line)?;
@@ -101,7 +109,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             let folder = PathBuf::from(&line.path);
             // Keep any files that the mount was hiding.
             if host.files().list(&folder).ok().flatten().is_some_and(|names| names.is_empty()) {
-                host.files().converge(&folder, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
+                host.files().converge(
+                    &folder,
+                    &Desired { entry: Some(Entry::Absent), ..Desired::default() },
+                )?;
             }
         }
     }
@@ -110,13 +121,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Builds the fstab entry from the task's arguments, adding `noauto` if `boot` is false.
 fn line(args: &Args) -> Line {
-    let mut options = args.opts.clone().filter(|o| !o.is_empty()).unwrap_or_else(|| "defaults".into());
+    let mut options =
+        args.opts.clone().filter(|o| !o.is_empty()).unwrap_or_else(|| "defaults".into());
     if !args.boot && !options.split(',').any(|o| o == "noauto") {
         options.push_str(",noauto");
     }
     Line {
         source: args.src.clone().unwrap_or_else(|| "none".into()),
-        path: if args.path.len() > 1 { args.path.trim_end_matches('/').to_string() } else { args.path.clone() },
+        path: if args.path.len() > 1 {
+            args.path.trim_end_matches('/').to_string()
+        } else {
+            args.path.clone()
+        },
         fstype: args.fstype.clone().unwrap_or_else(|| "auto".into()),
         options,
         dump: args.dump.clone(),
@@ -125,11 +141,17 @@ fn line(args: &Args) -> Line {
 }
 
 fn outcome(args: &Args, line: &Line, backup: Option<PathBuf>, host: &Host) -> Outcome {
-    let outcome = args.fstype.iter().fold(Outcome::new(), |outcome, fstype| outcome.with("fstype", fstype.as_str()));
+    let outcome = args
+        .fstype
+        .iter()
+        .fold(Outcome::new(), |outcome, fstype| outcome.with("fstype", fstype.as_str()));
     let outcome = outcome
         .with("name", args.path.as_str())
         .with("src", args.src.clone())
-        .with("opts", if args.opts_no_log { "VALUE_SPECIFIED_IN_NO_LOG_PARAMETER" } else { &line.options })
+        .with(
+            "opts",
+            if args.opts_no_log { "VALUE_SPECIFIED_IN_NO_LOG_PARAMETER" } else { &line.options },
+        )
         .with("dump", args.dump.as_str())
         .with("passno", args.passno.as_str())
         .with("boot", if args.boot { "yes" } else { "no" })

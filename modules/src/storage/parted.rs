@@ -103,7 +103,10 @@ struct Partition {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.state != State::Info && args.number.is_none() {
-        return Err(ModuleError::failed(format!("state is {} but all of the following are missing: number", args.state.word())));
+        return Err(ModuleError::failed(format!(
+            "state is {} but all of the following are missing: number",
+            args.state.word()
+        )));
     }
     if !host.has_program("parted") {
         return Err(host.missing_program("parted", "install the package `parted`"));
@@ -125,13 +128,26 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let (disk, partitions) = Disk::read(&args.device, unit, host)?.values(unit);
     let printed = Value::str(format!("unit {} print", unit.to_lowercase()));
     // The documented return value is `partition_info`, but playbooks use the top-level keys.
-    let info = Value::map([("disk", disk.clone()), ("partitions", partitions.clone()), ("script", printed)]);
-    Ok(Outcome::new().with("disk", disk).with("partitions", partitions).with("partition_info", info).with("script", script))
+    let info = Value::map([
+        ("disk", disk.clone()),
+        ("partitions", partitions.clone()),
+        ("script", printed),
+    ]);
+    Ok(Outcome::new()
+        .with("disk", disk)
+        .with("partitions", partitions)
+        .with("partition_info", info)
+        .with("script", script))
 }
 
-/// Implements `state: present`: creates the partition table and the partition as needed, then sets end, name and flags. Appends the parted
-/// commands used to `script`.
-fn present(args: &Args, number: u64, script: &mut Vec<String>, host: &mut Host) -> Result<(), ModuleError> {
+/// Implements `state: present`: creates the partition table and the partition as needed, then sets
+/// end, name and flags. Appends the parted commands used to `script`.
+fn present(
+    args: &Args,
+    number: u64,
+    script: &mut Vec<String>,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     // Validate before a new table destroys the existing partitions.
     for (name, place) in [("part_start", &args.part_start), ("part_end", &args.part_end)] {
         if !place.trim_start_matches('-').starts_with(|first: char| first.is_ascii_digit()) {
@@ -146,9 +162,14 @@ fn present(args: &Args, number: u64, script: &mut Vec<String>, host: &mut Host) 
     if host.setting(table, observe)? != Value::str(args.label.word()) {
         check_table_replacement(args, host)?;
     }
-    let settled = host.converge_setting(table, &Value::str(args.label.word()), observe, |_| vec![command(args, &words)])?;
+    let settled = host.converge_setting(table, &Value::str(args.label.word()), observe, |_| {
+        vec![command(args, &words)]
+    })?;
     if settled.differed {
-        host.foresee_signatures(&args.device, &[if args.label == Label::Msdos { "dos" } else { args.label.word() }]);
+        host.foresee_signatures(
+            &args.device,
+            &[if args.label == Label::Msdos { "dos" } else { args.label.word() }],
+        );
         script.push(words.join(" "));
     }
     let named = matches!(args.label, Label::Gpt | Label::Mac);
@@ -161,24 +182,44 @@ fn present(args: &Args, number: u64, script: &mut Vec<String>, host: &mut Host) 
     words.extend(args.fs_type.clone());
     words.extend([args.part_start.clone(), args.part_end.clone()]);
     words.retain(|word| !word.is_empty());
-    let made = converge_partition(args, number, &Value::str("present"), &words, settled.differed, script, host)?;
+    let made = converge_partition(
+        args,
+        number,
+        &Value::str("present"),
+        &words,
+        settled.differed,
+        script,
+        host,
+    )?;
     let name = format!("{} {number}", args.device);
     let of = |host: &mut Host| {
-        Ok::<_, ModuleError>(Disk::read(&args.device, "B", host)?.partitions.into_iter().find(|part| part.number == number))
+        Ok::<_, ModuleError>(
+            Disk::read(&args.device, "B", host)?
+                .partitions
+                .into_iter()
+                .find(|part| part.number == number),
+        )
     };
     // A partition that the plan has yet to create will have the settings that it is created with.
     let fresh = Cell::new(made);
     if args.resize && !made {
         let whole = Disk::read(&args.device, "B", host)?.size as u64;
-        let wanted =
-            bytes(&args.part_end, args.unit, whole).ok_or_else(|| Failure::new(format!("{:?} is no size to resize to", args.part_end)))?;
+        let wanted = bytes(&args.part_end, args.unit, whole)
+            .ok_or_else(|| Failure::new(format!("{:?} is no size to resize to", args.part_end)))?;
         let observe = |host: &mut Host| {
             let end = of(host)?.map_or(0, |part| part.end as u64 + 1);
-            Ok(Value::from(if end.abs_diff(wanted) <= END_TOLERANCE_BYTES { wanted } else { end } as i64))
+            Ok(Value::from(
+                if end.abs_diff(wanted) <= END_TOLERANCE_BYTES { wanted } else { end } as i64
+            ))
         };
         let words = vec!["resizepart".to_string(), number.to_string(), args.part_end.clone()];
         let setting = Setting { kind: "partition", name: &name, field: "end" };
-        if host.converge_setting(setting, &Value::from(wanted as i64), observe, |_| vec![command(args, &words)])?.differed {
+        if host
+            .converge_setting(setting, &Value::from(wanted as i64), observe, |_| {
+                vec![command(args, &words)]
+            })?
+            .differed
+        {
             script.push(words.join(" "));
         }
     }
@@ -189,7 +230,12 @@ fn present(args: &Args, number: u64, script: &mut Vec<String>, host: &mut Host) 
         };
         let words = vec!["name".to_string(), number.to_string(), quoted(wanted)];
         let setting = Setting { kind: "partition", name: &name, field: "name" };
-        if host.converge_setting(setting, &Value::str(wanted), observe, |_| vec![command(args, &words)])?.differed {
+        if host
+            .converge_setting(setting, &Value::str(wanted), observe, |_| {
+                vec![command(args, &words)]
+            })?
+            .differed
+        {
             script.push(words.join(" "));
         }
     }
@@ -199,8 +245,8 @@ fn present(args: &Args, number: u64, script: &mut Vec<String>, host: &mut Host) 
     Ok(())
 }
 
-/// Checks that a new partition table may be written: fails if the disk is in use, or not empty without `force`. Records what will be lost
-/// as changes.
+/// Checks that a new partition table may be written: fails if the disk is in use, or not empty
+/// without `force`. Records what will be lost as changes.
 fn check_table_replacement(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
     host.require_unused(&args.device)?;
     let mut disk = Disk::read(&args.device, "B", host)?;
@@ -215,18 +261,36 @@ fn check_table_replacement(args: &Args, host: &mut Host) -> Result<(), ModuleErr
     if !args.force {
         let holds = match disk.partitions.len() {
             0 => described(&found),
-            count => format!("{} with {count} partition{}", described(&found), if count == 1 { "" } else { "s" }),
+            count => format!(
+                "{} with {count} partition{}",
+                described(&found),
+                if count == 1 { "" } else { "s" }
+            ),
         };
-        let message = format!("{} is not empty: it holds {holds}, which a new table ({}) would take away", args.device, args.label.word());
-        let failure = Failure::new(message).hint("is it the right disk, and the right `label`? `force: true` gives up what is on it");
+        let message = format!(
+            "{} is not empty: it holds {holds}, which a new table ({}) would take away",
+            args.device,
+            args.label.word()
+        );
+        let failure = Failure::new(message).hint(
+            "is it the right disk, and the right `label`? `force: true` gives up what is on it",
+        );
         return Err(host.unless_prevented(failure));
     }
     for part in &disk.partitions {
         let name = format!("{} {}", args.device, part.number);
-        host.record(Change::new(Action::Delete, "partition", name).field("state", "present", Value::Null));
+        host.record(Change::new(Action::Delete, "partition", name).field(
+            "state",
+            "present",
+            Value::Null,
+        ));
     }
     if !found.iter().all(|kind| is_table(kind)) {
-        host.record(Change::new(Action::Update, "device", args.device.as_str()).field("holds", described(&found), "a table of partitions"));
+        host.record(Change::new(Action::Update, "device", args.device.as_str()).field(
+            "holds",
+            described(&found),
+            "a table of partitions",
+        ));
     }
     Ok(())
 }
@@ -262,7 +326,10 @@ fn set_flags(
         if fresh.replace(false) {
             return Ok(Value::from(Vec::<String>::new()));
         }
-        let part = Disk::read(&args.device, "B", host)?.partitions.into_iter().find(|part| part.number == number);
+        let part = Disk::read(&args.device, "B", host)?
+            .partitions
+            .into_iter()
+            .find(|part| part.number == number);
         let mut flags = part.map(|part| part.flags).unwrap_or_default();
         // Ignore `lba` unless requested: it follows from the partition's file system type.
         flags.retain(|flag| flag != "lba" || kept);
@@ -270,11 +337,17 @@ fn set_flags(
         Ok(Value::from(flags))
     };
     let act = |before: &Value| {
-        let before: Vec<String> = before.as_list().unwrap_or_default().iter().map(Value::to_string).collect();
+        let before: Vec<String> =
+            before.as_list().unwrap_or_default().iter().map(Value::to_string).collect();
         let off = before.iter().filter(|flag| !wanted.contains(flag)).map(|flag| (flag, "off"));
         let on = wanted.iter().filter(|flag| !before.contains(flag)).map(|flag| (flag, "on"));
         off.chain(on)
-            .map(|(flag, state)| command(args, &["set".to_string(), number.to_string(), flag.clone(), state.to_string()]))
+            .map(|(flag, state)| {
+                command(
+                    args,
+                    &["set".to_string(), number.to_string(), flag.clone(), state.to_string()],
+                )
+            })
             .collect()
     };
     let setting = Setting { kind: "partition", name: &name, field: "flags" };
@@ -301,10 +374,16 @@ fn converge_partition(
             return Ok(Value::Null);
         }
         let disk = Disk::read(&args.device, "B", host)?;
-        Ok(if disk.partitions.iter().any(|part| part.number == number) { Value::str("present") } else { Value::Null })
+        Ok(if disk.partitions.iter().any(|part| part.number == number) {
+            Value::str("present")
+        } else {
+            Value::Null
+        })
     };
-    let setting = Setting { kind: "partition", name: &format!("{} {number}", args.device), field: "state" };
-    let differed = host.converge_setting(setting, wanted, observe, |_| vec![command(args, words)])?.differed;
+    let setting =
+        Setting { kind: "partition", name: &format!("{} {number}", args.device), field: "state" };
+    let differed =
+        host.converge_setting(setting, wanted, observe, |_| vec![command(args, words)])?.differed;
     if differed {
         script.push(words.join(" "));
     }
@@ -332,7 +411,8 @@ fn bytes(text: &str, unit: Unit, whole: u64) -> Option<u64> {
     let text = text.trim();
     let digits = text.trim_end_matches(|c: char| c.is_ascii_alphabetic() || c == '%');
     let number: f64 = digits.parse().ok()?;
-    let factor = match if digits.len() == text.len() { unit.word() } else { &text[digits.len()..] } {
+    let factor = match if digits.len() == text.len() { unit.word() } else { &text[digits.len()..] }
+    {
         "%" => whole as f64 / 100.0,
         "s" => 512.0,
         "B" => 1.0,
@@ -353,21 +433,29 @@ fn bytes(text: &str, unit: Unit, whole: u64) -> Option<u64> {
 impl Disk {
     fn read(device: &str, unit: &str, host: &mut Host) -> Result<Disk, ModuleError> {
         let argv = ["parted", "-s", "-m", device, "--", "unit", unit, "print"];
-        let output = host.query(&Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(argv) })?;
+        let output = host.query(&Command {
+            environment: vec![("LC_ALL".into(), "C".into())],
+            ..Command::new(argv)
+        })?;
         // For a disk without a table, parted prints the disk but also exits with an error.
         match Disk::parse(&output.text()) {
             Some(disk) => Ok(disk),
-            None => Err(output
-                .require(&format!("parted cannot read {device}"))
-                .err()
-                .unwrap_or_else(|| ModuleError::failed(format!("parted says nothing of {device}")))),
+            None => {
+                Err(output.require(&format!("parted cannot read {device}")).err().unwrap_or_else(
+                    || ModuleError::failed(format!("parted says nothing of {device}")),
+                ))
+            }
         }
     }
 
     fn parse(text: &str) -> Option<Disk> {
         let lines: Vec<&str> = text.lines().map(|line| line.trim().trim_end_matches(';')).collect();
         let at = lines.iter().position(|line| ["BYT", "CHS", "CYL"].contains(line))?;
-        let number = |text: &str| -> f64 { text.trim_end_matches(|c: char| c.is_ascii_alphabetic() || c == '%').parse().unwrap_or(0.0) };
+        let number = |text: &str| -> f64 {
+            text.trim_end_matches(|c: char| c.is_ascii_alphabetic() || c == '%')
+                .parse()
+                .unwrap_or(0.0)
+        };
         // The model and partition names may contain colons; the fields before them cannot.
         let fields: Vec<&str> = lines.get(at + 1)?.splitn(7, ':').collect();
         let [path, size, _, logical, physical, table, rest] = fields[..] else { return None };
@@ -382,7 +470,11 @@ impl Disk {
                 size: number(size),
                 fstype: fstype.to_string(),
                 name: name.to_string(),
-                flags: flags.split(", ").filter(|flag| !flag.is_empty()).map(str::to_string).collect(),
+                flags: flags
+                    .split(", ")
+                    .filter(|flag| !flag.is_empty())
+                    .map(str::to_string)
+                    .collect(),
             })
         };
         Some(Disk {
@@ -433,11 +525,20 @@ mod tests {
         // Output of parted 3.5.
         let text = "BYT;\n/tmp/img:104857600B:file:512:512:gpt::;\n1:1048576B:52428799B:51380224B:ext4:da:ta:boot, esp;\n2:52428800B:104840191B:52411392B::two words:;\n";
         let disk = Disk::parse(text).unwrap();
-        assert_eq!((disk.size, disk.table.as_deref(), disk.partitions.len()), (104_857_600.0, Some("gpt"), 2));
+        assert_eq!(
+            (disk.size, disk.table.as_deref(), disk.partitions.len()),
+            (104_857_600.0, Some("gpt"), 2)
+        );
         let part = &disk.partitions[0];
-        assert_eq!((part.fstype.as_str(), part.name.as_str(), part.end), ("ext4", "da:ta", 52_428_799.0));
+        assert_eq!(
+            (part.fstype.as_str(), part.name.as_str(), part.end),
+            ("ext4", "da:ta", 52_428_799.0)
+        );
         assert_eq!(part.flags, ["boot", "esp"]);
-        assert_eq!((disk.partitions[1].name.as_str(), disk.partitions[1].flags.len()), ("two words", 0));
+        assert_eq!(
+            (disk.partitions[1].name.as_str(), disk.partitions[1].flags.len()),
+            ("two words", 0)
+        );
         let bare = Disk::parse("BYT;\n/tmp/img:102400kiB:file:512:512:unknown::;\n").unwrap();
         assert_eq!((bare.table, bare.size), (None, 102_400.0));
         assert_eq!(Disk::parse("Error: Could not stat device"), None);

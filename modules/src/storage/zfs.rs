@@ -48,36 +48,58 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(ModuleError::failed(format!("`{name}` is no name of ZFS")));
     }
     let there = match host.remembered(KIND, name) {
-        Some(planned) => planned.as_map().map(|map| map.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect()),
+        Some(planned) => planned.as_map().map(|map| {
+            map.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect()
+        }),
         None => read_properties(name, host)?,
     };
     let outcome = Outcome::new().with("name", name).with("state", args.state.word());
     if args.state == State::Absent {
         if there.is_some() {
-            let mut change = Change::new(Action::Delete, KIND, name).field("state", "present", Value::Null);
-            let all = host.query(&Command::new(["zfs", "list", "-H", "-r", "-t", "all", "-o", "name", name]))?.text();
+            let mut change =
+                Change::new(Action::Delete, KIND, name).field("state", "present", Value::Null);
+            let all = host
+                .query(&Command::new(["zfs", "list", "-H", "-r", "-t", "all", "-o", "name", name]))?
+                .text();
             let below: Vec<&str> = all.lines().filter(|other| *other != name).collect();
             if !below.is_empty() {
                 change = change.field("below", below.join("\n"), Value::Null);
             }
-            host.make_so(change, Value::Null, |host| host.carry_out_quietly(&[Command::new(["zfs", "destroy", "-r", name])]))?;
+            host.make_so(change, Value::Null, |host| {
+                host.carry_out_quietly(&[Command::new(["zfs", "destroy", "-r", name])])
+            })?;
         }
         return Ok(outcome);
     }
-    let wanted: Properties = args.extra_zfs_properties.iter().map(|(key, value)| (key.to_string(), text(value))).collect();
-    let differs =
-        |there: &Properties, key: &String, value: &String| there.get(key).map(|is| normalize_value(is)) != Some(normalize_value(value));
+    let wanted: Properties = args
+        .extra_zfs_properties
+        .iter()
+        .map(|(key, value)| (key.to_string(), text(value)))
+        .collect();
+    let differs = |there: &Properties, key: &String, value: &String| {
+        there.get(key).map(|is| normalize_value(is)) != Some(normalize_value(value))
+    };
     let steps = match &there {
         None => vec![create(args, &wanted)],
         Some(there) => {
             let differing = wanted.iter().filter(|(key, value)| differs(there, key, value));
-            differing.map(|(key, value)| Command::new(["zfs".to_string(), "set".into(), format!("{key}={value}"), name.into()])).collect()
+            differing
+                .map(|(key, value)| {
+                    Command::new([
+                        "zfs".to_string(),
+                        "set".into(),
+                        format!("{key}={value}"),
+                        name.into(),
+                    ])
+                })
+                .collect()
         }
     };
     if steps.is_empty() {
         return Ok(outcome);
     }
-    let mut change = Change::new(if there.is_some() { Action::Update } else { Action::Create }, KIND, name);
+    let mut change =
+        Change::new(if there.is_some() { Action::Update } else { Action::Create }, KIND, name);
     if there.is_none() {
         change = change.field("state", Value::Null, "present");
     }
@@ -86,7 +108,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     for (key, value) in wanted.iter().filter(|(key, value)| differs(&before, key, value)) {
         change = change.field(key, Value::from(before.get(key).cloned()), value.as_str());
     }
-    let becomes = Value::map(before.iter().chain(&wanted).map(|(key, value)| (key, Value::str(value))));
+    let becomes =
+        Value::map(before.iter().chain(&wanted).map(|(key, value)| (key, Value::str(value))));
     host.make_so(change, becomes, |host| {
         host.carry_out_quietly(&steps)?;
         let now = read_properties(name, host)?.unwrap_or_default();
@@ -113,7 +136,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Returns the mount point of a new file system: its `mountpoint` property, or else a path below
 /// its parent's; see zfsprops(7).
-fn mount_point(name: &str, wanted: &Properties, host: &mut Host) -> Result<Option<String>, ModuleError> {
+fn mount_point(
+    name: &str,
+    wanted: &Properties,
+    host: &mut Host,
+) -> Result<Option<String>, ModuleError> {
     if let Some(given) = wanted.get("mountpoint") {
         return Ok(Some(given.clone()).filter(|given| given.starts_with('/')));
     }
@@ -128,12 +155,24 @@ fn mount_point(name: &str, wanted: &Properties, host: &mut Host) -> Result<Optio
 
 /// Reads all properties of a dataset, with sizes in bytes; `None` if it does not exist.
 fn read_properties(name: &str, host: &mut Host) -> Result<Option<Properties>, ModuleError> {
-    let output = host.query(&Command::new(["zfs", "get", "-H", "-p", "-o", "property,value", "all", name]))?;
+    let output =
+        host.query(&Command::new(["zfs", "get", "-H", "-p", "-o", "property,value", "all", name]))?;
     if !output.success() {
         let missing = output.errors().contains("does not exist");
-        return if missing { Ok(None) } else { output.require(&format!("cannot look at {name}")).map(|_| None) };
+        return if missing {
+            Ok(None)
+        } else {
+            output.require(&format!("cannot look at {name}")).map(|_| None)
+        };
     }
-    Ok(Some(output.text().lines().filter_map(|line| line.split_once('\t')).map(|(key, value)| (key.into(), value.into())).collect()))
+    Ok(Some(
+        output
+            .text()
+            .lines()
+            .filter_map(|line| line.split_once('\t'))
+            .map(|(key, value)| (key.into(), value.into()))
+            .collect(),
+    ))
 }
 
 /// Builds the `zfs create`, `clone` or `snapshot` command with the wanted properties.
@@ -165,7 +204,8 @@ fn text(value: &Value) -> String {
     }
 }
 
-/// Normalises a property's value for comparison: sizes like `10M` become bytes, and `-` and `0` become `none`.
+/// Normalises a property's value for comparison: sizes like `10M` become bytes, and `-` and `0`
+/// become `none`.
 fn normalize_value(text: &str) -> String {
     let end = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
     let power = match text[end..].trim_end_matches(['B', 'b', 'i']).to_uppercase().as_str() {
@@ -188,7 +228,13 @@ mod tests {
 
     #[test]
     fn sizes_in_other_words() {
-        for (one, other) in [("10M", "10485760"), ("1.5G", "1610612736"), ("none", "0"), ("off", "off"), ("8K", "8192")] {
+        for (one, other) in [
+            ("10M", "10485760"),
+            ("1.5G", "1610612736"),
+            ("none", "0"),
+            ("off", "off"),
+            ("8K", "8192"),
+        ] {
             assert_eq!(normalize_value(one), normalize_value(other), "{one}");
         }
         assert_ne!(normalize_value("sha256"), normalize_value("sha512"));
@@ -211,7 +257,10 @@ esac
         bench.program("bin/zfs", ZFS);
         for (given, fields) in [
             (json!({"state": "present", "extra_zfs_properties": {"quota": "10M"}}), "state quota"),
-            (json!({"state": "present", "extra_zfs_properties": {"quota": "10M", "atime": false}}), "atime"),
+            (
+                json!({"state": "present", "extra_zfs_properties": {"quota": "10M", "atime": false}}),
+                "atime",
+            ),
             (json!({"state": "absent"}), "state"),
         ] {
             let mut given = given.clone();
@@ -223,7 +272,12 @@ esac
                 (MODULE.converge)(args.as_map().unwrap(), &mut bench.host).expect("it works");
                 let changes = bench.host.finish();
                 bench.host.forget();
-                changes.iter().flat_map(|change| &change.fields).map(|field| field.name.clone()).collect::<Vec<_>>().join(" ")
+                changes
+                    .iter()
+                    .flat_map(|change| &change.fields)
+                    .map(|field| field.name.clone())
+                    .collect::<Vec<_>>()
+                    .join(" ")
             });
             assert_eq!(changes, [fields, fields, ""], "{given}");
         }
@@ -237,15 +291,19 @@ esac
         let args = json!({"name": "tank/a", "state": "present", "extra_zfs_properties": {"mountpoint": place}});
         bench.run(false, &MODULE, args).result.expect("planned");
         assert!(bench.host.files().stat(&place).expect("known").is_some());
-        let mount_point = |bench: &mut Bench, name: &str| mount_point(name, &Properties::default(), &mut bench.host).expect("known");
+        let mount_point = |bench: &mut Bench, name: &str| {
+            mount_point(name, &Properties::default(), &mut bench.host).expect("known")
+        };
         assert_eq!(mount_point(&mut bench, "tank").as_deref(), Some("/tank"));
         assert_eq!(mount_point(&mut bench, "tank/b/c").as_deref(), Some("/tank/b/c"));
     }
 
     #[test]
     fn a_copy_of_a_snapshot() {
-        let args = Value::from_json(&json!({"name": "tank/b", "state": "present", "origin": "tank/a@1"}));
-        let args = <Args as protocol::arguments::Arguments>::parse("zfs", args.as_map().unwrap()).unwrap();
+        let args =
+            Value::from_json(&json!({"name": "tank/b", "state": "present", "origin": "tank/a@1"}));
+        let args =
+            <Args as protocol::arguments::Arguments>::parse("zfs", args.as_map().unwrap()).unwrap();
         assert_eq!(create(&args, &Properties::default()).line(), "zfs clone -p tank/a@1 tank/b");
     }
 }

@@ -49,25 +49,37 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let program = ["update-alternatives", "alternatives"].into_iter().find(|p| host.has_program(p));
-    let Some(program) = program else { return Err(host.missing_program("update-alternatives", "install the package that has it")) };
+    let Some(program) = program else {
+        return Err(host.missing_program("update-alternatives", "install the package that has it"));
+    };
     let Some(path) = &args.path else {
         if args.state == State::Auto {
             let automatic = automatic(args, program, host)?;
             return Ok(Outcome::new().with("msg", automatic));
         }
-        return Err(ModuleError::failed("the argument `path` is missing; only `state: auto` goes without"));
+        return Err(ModuleError::failed(
+            "the argument `path` is missing; only `state: auto` goes without",
+        ));
     };
-    let known = Setting { kind: "alternative", name: &format!("{} {path}", args.name), field: "state" };
+    let known =
+        Setting { kind: "alternative", name: &format!("{} {path}", args.name), field: "state" };
     let observe = |host: &mut Host| {
         let group = LinkGroup::read(program, &args.name, host)?;
-        Ok(if group.paths.iter().any(|(p, _)| p == path) { Value::str("present") } else { Value::Null })
+        Ok(if group.paths.iter().any(|(p, _)| p == path) {
+            Value::str("present")
+        } else {
+            Value::Null
+        })
     };
     let wanted = if args.state == State::Absent { Value::Null } else { Value::str("present") };
     let group = LinkGroup::read(program, &args.name, host)?;
     let link = args.link.clone().or(group.link.clone());
     let new = args.state != State::Absent && !group.paths.iter().any(|(p, _)| p == path);
     if new && !host.is_live() && host.overlay().installs_packages() {
-        return Err(ModuleError::Unknown(format!("a new package may register {path} as an alternative for {}", args.name)));
+        return Err(ModuleError::Unknown(format!(
+            "a new package may register {path} as an alternative for {}",
+            args.name
+        )));
     }
     if new && link.is_none() {
         return Err(Failure::new(format!(
@@ -80,9 +92,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.state != State::Absent && host.files().stat_followed(Path::new(path))?.is_none() {
         return Err(Failure::new(format!("Specified path {path} does not exist")).into());
     }
-    let followers = args.subcommands.as_ref().map_or_else(|| group.followers(path), |given| given.iter().map(SlaveLink::read).collect());
+    let followers = args
+        .subcommands
+        .as_ref()
+        .map_or_else(|| group.followers(path), |given| given.iter().map(SlaveLink::read).collect());
     let priority = group.paths.iter().find(|(p, _)| p == path).map(|(_, priority)| *priority);
-    let install = install(args, program, path, link.as_deref().unwrap_or_default(), priority, &followers);
+    let install =
+        install(args, program, path, link.as_deref().unwrap_or_default(), priority, &followers);
     let act = |_: &Value| match args.state {
         State::Absent => vec![Command::new([program, "--remove", &args.name, path])],
         _ => vec![install.clone()],
@@ -96,13 +112,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     if args.subcommands.is_some() && args.state != State::Absent && !new {
         let shown = |all: &[SlaveLink]| {
-            let mut all: Vec<String> = all.iter().map(|f| format!("{} {} {}", f.link, f.name, f.path)).collect();
+            let mut all: Vec<String> =
+                all.iter().map(|f| format!("{} {} {}", f.link, f.name, f.path)).collect();
             all.sort();
             Value::list(all.into_iter().map(Value::from))
         };
-        let observe = |host: &mut Host| Ok(shown(&LinkGroup::read(program, &args.name, host)?.followers(path)));
+        let observe = |host: &mut Host| {
+            Ok(shown(&LinkGroup::read(program, &args.name, host)?.followers(path)))
+        };
         let setting = Setting { field: "subcommands", ..known };
-        if host.converge_setting(setting, &shown(&followers), observe, |_| vec![install.clone()])?.differed {
+        if host
+            .converge_setting(setting, &shown(&followers), observe, |_| vec![install.clone()])?
+            .differed
+        {
             said.push(format!("Install alternative '{path}' for '{}'.", args.name));
         }
     }
@@ -115,7 +137,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Ok(group.paths.iter().find(|(p, _)| p == path).map(|(_, n)| *n).into())
         };
         let setting = Setting { field: "priority", ..known };
-        if host.converge_setting(setting, &wanted.into(), observe, |_| vec![install.clone()])?.differed {
+        if host
+            .converge_setting(setting, &wanted.into(), observe, |_| vec![install.clone()])?
+            .differed
+        {
             said.push(format!("Install alternative '{path}' for '{}'.", args.name));
         }
     }
@@ -134,25 +159,41 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 said.push(format!("Set alternative '{path}' for '{}'.", args.name));
             }
         }
-        State::Auto => said.extend(Some(automatic(args, program, host)?).filter(|text| !text.is_empty())),
+        State::Auto => {
+            said.extend(Some(automatic(args, program, host)?).filter(|text| !text.is_empty()))
+        }
         State::Present | State::Absent => {}
     }
     Ok(Outcome::new().with("msg", said.join(" ")))
 }
 
-/// Puts the link group into auto mode, where priority decides. Returns the message for the result, empty if nothing changed.
+/// Puts the link group into auto mode, where priority decides. Returns the message for the result,
+/// empty if nothing changed.
 fn automatic(args: &Args, program: &str, host: &mut Host) -> Result<String, ModuleError> {
     let observe = |host: &mut Host| Ok(LinkGroup::read(program, &args.name, host)?.status.into());
     let act = |_: &Value| vec![Command::new([program, "--auto", &args.name])];
     let setting = Setting { kind: "alternative", name: &args.name, field: "mode" };
     let settled = host.converge_setting(setting, &Value::str("auto"), observe, act)?;
-    Ok(if settled.differed { format!("Set alternative to auto for '{}'.", args.name) } else { String::new() })
+    Ok(if settled.differed {
+        format!("Set alternative to auto for '{}'.", args.name)
+    } else {
+        String::new()
+    })
 }
 
-/// Builds the `--install` command for a path with its slave links. The priority is the task's, else the current one `now`, else 50.
-fn install(args: &Args, program: &str, path: &str, link: &str, now: Option<i64>, followers: &[SlaveLink]) -> Command {
+/// Builds the `--install` command for a path with its slave links. The priority is the task's, else
+/// the current one `now`, else 50.
+fn install(
+    args: &Args,
+    program: &str,
+    path: &str,
+    link: &str,
+    now: Option<i64>,
+    followers: &[SlaveLink],
+) -> Command {
     let priority = args.priority.or(now).unwrap_or(50).to_string();
-    let mut argv: Vec<String> = [program, "--install", link, &args.name, path, &priority].map(String::from).to_vec();
+    let mut argv: Vec<String> =
+        [program, "--install", link, &args.name, path, &priority].map(String::from).to_vec();
     argv.extend(args.family.iter().flat_map(|f| ["--family".to_string(), f.clone()]));
     for SlaveLink { name, path, link } in followers {
         argv.extend(["--slave".to_string(), link.clone(), name.clone(), path.clone()]);
@@ -193,22 +234,40 @@ impl LinkGroup {
     /// Returns the slave links of the alternative `path`.
     fn followers(&self, path: &str) -> Vec<SlaveLink> {
         let at = self.paths.iter().position(|(known, _)| known == path);
-        let link = |name: &str| self.links.iter().find(|(known, _)| known == name).map(|(_, link)| link.clone()).unwrap_or_default();
+        let link = |name: &str| {
+            self.links
+                .iter()
+                .find(|(known, _)| known == name)
+                .map(|(_, link)| link.clone())
+                .unwrap_or_default()
+        };
         let own = self.following.iter().filter(|(place, ..)| Some(*place) == at);
-        own.map(|(_, name, path)| SlaveLink { name: name.clone(), path: path.clone(), link: link(name) }).collect()
+        own.map(|(_, name, path)| SlaveLink {
+            name: name.clone(),
+            path: path.clone(),
+            link: link(name),
+        })
+        .collect()
     }
 
     /// Reads a link group from `update-alternatives --query`, or on Red Hat-based hosts from
     /// `alternatives --display`. An unknown name gives an empty group.
     fn read(program: &str, name: &str, host: &mut Host) -> Result<LinkGroup, ModuleError> {
         if program == "alternatives" {
-            let shown =
-                host.query(&Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new([program, "--display", name]) })?;
+            let shown = host.query(&Command {
+                environment: vec![("LC_ALL".into(), "C".into())],
+                ..Command::new([program, "--display", name])
+            })?;
             let known = host.files().read(&Path::new("/var/lib/alternatives").join(name))?;
-            return Ok(LinkGroup::shown(&shown.text(), &String::from_utf8_lossy(&known.unwrap_or_default())));
+            return Ok(LinkGroup::shown(
+                &shown.text(),
+                &String::from_utf8_lossy(&known.unwrap_or_default()),
+            ));
         }
-        let output =
-            host.query(&Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new([program, "--query", name]) })?;
+        let output = host.query(&Command {
+            environment: vec![("LC_ALL".into(), "C".into())],
+            ..Command::new([program, "--query", name])
+        })?;
         Ok(if output.success() { LinkGroup::parse(&output.text()) } else { LinkGroup::default() })
     }
 
@@ -219,7 +278,9 @@ impl LinkGroup {
             match line.split_once(": ") {
                 Some(("Link", link)) => group.link = Some(link.to_string()),
                 Some(("Status", status)) => group.status = Some(status.to_string()),
-                Some(("Value", value)) => group.value = Some(value.to_string()).filter(|v| v != "none"),
+                Some(("Value", value)) => {
+                    group.value = Some(value.to_string()).filter(|v| v != "none")
+                }
                 Some(("Alternative", path)) => group.paths.push((path.to_string(), 0)),
                 Some(("Priority", priority)) => {
                     if let Some((_, known)) = group.paths.last_mut() {
@@ -229,7 +290,11 @@ impl LinkGroup {
                 _ => {
                     // The first `Slaves:` section lists the link paths. Later ones list each
                     // alternative's targets.
-                    let Some((name, path)) = line.strip_prefix(' ').and_then(|line| line.split_once(' ')) else { continue };
+                    let Some((name, path)) =
+                        line.strip_prefix(' ').and_then(|line| line.split_once(' '))
+                    else {
+                        continue;
+                    };
                     match group.paths.len().checked_sub(1) {
                         None => group.links.push((name.into(), path.into())),
                         Some(place) => group.following.push((place, name.into(), path.into())),
@@ -249,11 +314,21 @@ impl LinkGroup {
                 group.status = Some(status.trim_end_matches('.').to_string());
             } else if let Some(path) = line.strip_prefix(" link currently points to ") {
                 group.value = Some(path.to_string());
-            } else if let Some((path, rest)) = line.split_once(" - ").filter(|(path, _)| path.starts_with('/')) {
-                let priority = rest.rsplit_once("priority ").and_then(|(_, priority)| priority.trim().parse().ok());
+            } else if let Some((path, rest)) =
+                line.split_once(" - ").filter(|(path, _)| path.starts_with('/'))
+            {
+                let priority = rest
+                    .rsplit_once("priority ")
+                    .and_then(|(_, priority)| priority.trim().parse().ok());
                 group.paths.push((path.to_string(), priority.unwrap_or(0)));
-            } else if let Some((name, path)) = line.strip_prefix(" slave ").and_then(|rest| rest.split_once(": ")) {
-                group.following.push((group.paths.len().saturating_sub(1), name.into(), path.into()));
+            } else if let Some((name, path)) =
+                line.strip_prefix(" slave ").and_then(|rest| rest.split_once(": "))
+            {
+                group.following.push((
+                    group.paths.len().saturating_sub(1),
+                    name.into(),
+                    path.into(),
+                ));
             }
         }
         // The file lists the mode, the link, and each slave's name and link, up to a blank line.
@@ -275,15 +350,25 @@ mod tests {
     #[test]
     fn what_display_prints_of_red_hats_family() {
         let text = "java - status is manual.\n link currently points to /jvm/17/java\n/jvm/11/java - family java-11 priority 1110\n slave jre: /jvm/11\n/jvm/17/java - priority 1\n slave jre: /jvm/17\nCurrent `best' version is /jvm/11/java.\n";
-        let group = LinkGroup::shown(text, "manual\n/usr/bin/java\njre\n/usr/lib/jvm/jre\n\n/jvm/11/java\n1110\n");
+        let group = LinkGroup::shown(
+            text,
+            "manual\n/usr/bin/java\njre\n/usr/lib/jvm/jre\n\n/jvm/11/java\n1110\n",
+        );
         assert_eq!(
             (group.link.as_deref(), group.status.as_deref(), group.value.as_deref()),
             (Some("/usr/bin/java"), Some("manual"), Some("/jvm/17/java"))
         );
-        assert_eq!(group.paths, [("/jvm/11/java".to_string(), 1110), ("/jvm/17/java".to_string(), 1)]);
+        assert_eq!(
+            group.paths,
+            [("/jvm/11/java".to_string(), 1110), ("/jvm/17/java".to_string(), 1)]
+        );
         assert_eq!(
             group.followers("/jvm/17/java"),
-            [SlaveLink { name: "jre".into(), path: "/jvm/17".into(), link: "/usr/lib/jvm/jre".into() }]
+            [SlaveLink {
+                name: "jre".into(),
+                path: "/jvm/17".into(),
+                link: "/usr/lib/jvm/jre".into()
+            }]
         );
     }
 
@@ -291,8 +376,13 @@ mod tests {
     fn a_path_keeps_its_priority() {
         let args = json!({"name": "editor", "path": "/bin/nano"});
         let args = Args::parse("alternatives", Value::from_json(&args).as_map().unwrap()).unwrap();
-        let line = |now| install(&args, "update-alternatives", "/bin/nano", "/usr/bin/editor", now, &[]).line();
-        assert_eq!(line(Some(10)), "update-alternatives --install /usr/bin/editor editor /bin/nano 10");
+        let line = |now| {
+            install(&args, "update-alternatives", "/bin/nano", "/usr/bin/editor", now, &[]).line()
+        };
+        assert_eq!(
+            line(Some(10)),
+            "update-alternatives --install /usr/bin/editor editor /bin/nano 10"
+        );
         assert_eq!(line(None), "update-alternatives --install /usr/bin/editor editor /bin/nano 50");
     }
 
@@ -305,8 +395,15 @@ mod tests {
             (Some("/usr/bin/editor"), Some("auto"), Some("/bin/nano"))
         );
         assert_eq!(group.paths, [("/bin/nano".to_string(), 40), ("/usr/bin/vim".to_string(), 30)]);
-        let manual = SlaveLink { name: "editor.1.gz".into(), path: "/x".into(), link: "/usr/share/man/man1/editor.1.gz".into() };
-        assert_eq!((group.followers("/bin/nano"), group.followers("/usr/bin/vim")), (vec![manual], vec![]));
+        let manual = SlaveLink {
+            name: "editor.1.gz".into(),
+            path: "/x".into(),
+            link: "/usr/share/man/man1/editor.1.gz".into(),
+        };
+        assert_eq!(
+            (group.followers("/bin/nano"), group.followers("/usr/bin/vim")),
+            (vec![manual], vec![])
+        );
     }
 
     #[test]
@@ -314,7 +411,8 @@ mod tests {
         let args = json!({"name": "java", "path": "/jvm/java", "priority": 5, "family": "java-17",
             "subcommands": [{"name": "jre", "path": "/jvm", "link": "/usr/lib/jre"}]});
         let args = Args::parse("alternatives", Value::from_json(&args).as_map().unwrap()).unwrap();
-        let followers: Vec<SlaveLink> = args.subcommands.iter().flatten().map(SlaveLink::read).collect();
+        let followers: Vec<SlaveLink> =
+            args.subcommands.iter().flatten().map(SlaveLink::read).collect();
         assert_eq!(
             install(&args, "alternatives", "/jvm/java", "/usr/bin/java", None, &followers).line(),
             "alternatives --install /usr/bin/java java /jvm/java 5 --family java-17 --slave /usr/lib/jre jre /jvm"

@@ -47,22 +47,37 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let given = args.capability.trim().to_lowercase();
     let (name, flags) = given.split_once(['=', '+']).unwrap_or((&given, ""));
     if flags.is_empty() && args.state == State::Present {
-        let failure = Failure::new(format!("Couldn't find operator (one of: ['=', '-', '+']) in `{given}`"));
+        let failure =
+            Failure::new(format!("Couldn't find operator (one of: ['=', '-', '+']) in `{given}`"));
         return Err(failure.hint(format!("e.g. `{name}+ep`")).into());
     }
-    let wanted = if args.state == State::Present { Value::from(sorted(flags)) } else { Value::Null };
-    let read =
-        |host: &mut Host| Ok::<_, ModuleError>(parse(&host.query(&Command::new(["getcap", &path]))?.require("`getcap` failed")?.text()));
+    let wanted =
+        if args.state == State::Present { Value::from(sorted(flags)) } else { Value::Null };
+    let read = |host: &mut Host| {
+        Ok::<_, ModuleError>(parse(
+            &host.query(&Command::new(["getcap", &path]))?.require("`getcap` failed")?.text(),
+        ))
+    };
     let mut all = read(host)?;
     let observe = |host: &mut Host| Ok(read(host)?.remove(name).map_or(Value::Null, Value::from));
     match args.state {
         State::Present => all.insert(name.to_string(), sorted(flags)),
         State::Absent => all.remove(name),
     };
-    let text = all.iter().map(|(name, flags)| format!("{name}={flags}")).collect::<Vec<_>>().join(" ");
-    let command = if all.is_empty() { Command::new(["setcap", "-r", &path]) } else { Command::new(["setcap", &text, &path]) };
+    let text =
+        all.iter().map(|(name, flags)| format!("{name}={flags}")).collect::<Vec<_>>().join(" ");
+    let command = if all.is_empty() {
+        Command::new(["setcap", "-r", &path])
+    } else {
+        Command::new(["setcap", &text, &path])
+    };
     let label = format!("{name} of {path}");
-    host.converge_setting(Setting { kind: "capability", name: &label, field: "flags" }, &wanted, observe, |_| vec![command])?;
+    host.converge_setting(
+        Setting { kind: "capability", name: &label, field: "flags" },
+        &wanted,
+        observe,
+        |_| vec![command],
+    )?;
     Ok(Outcome::new().with("state", args.state.word()))
 }
 
@@ -75,7 +90,12 @@ fn sorted(flags: &str) -> String {
 /// Parses the output of `getcap`: `PATH cap_a,cap_b=ep cap_c+i`, or `PATH = cap_a+ep` in older
 /// versions.
 fn parse(text: &str) -> Capabilities {
-    let clauses = text.lines().next().unwrap_or_default().split_whitespace().filter(|word| word.starts_with("cap_"));
+    let clauses = text
+        .lines()
+        .next()
+        .unwrap_or_default()
+        .split_whitespace()
+        .filter(|word| word.starts_with("cap_"));
     let mut found = Capabilities::new();
     for (names, flags) in clauses.filter_map(|clause| clause.split_once(['=', '+'])) {
         found.extend(names.split(',').map(|name| (name.to_string(), sorted(flags))));
@@ -91,7 +111,11 @@ mod tests {
 
     #[test]
     fn reads_what_getcap_prints() {
-        for text in ["/srv/l cap_chown,cap_net_raw=ep\n", "/srv/l = cap_chown,cap_net_raw+ep\n", "/srv/l cap_chown=pe cap_net_raw=ep"] {
+        for text in [
+            "/srv/l cap_chown,cap_net_raw=ep\n",
+            "/srv/l = cap_chown,cap_net_raw+ep\n",
+            "/srv/l cap_chown=pe cap_net_raw=ep",
+        ] {
             let found = parse(text);
             assert_eq!(
                 found.into_iter().collect::<Vec<_>>(),
@@ -105,7 +129,10 @@ mod tests {
     fn one_goes_and_others_stay() {
         let mut bench = Bench::new();
         bench.program("getcap", "#!/bin/sh\necho \"$1 $(cat \"${0%/*}/all\")\"\n");
-        bench.program("setcap", "#!/bin/sh\n[ \"$1\" = -r ] && set ''\necho \"$1\" >\"${0%/*}/all\"\n");
+        bench.program(
+            "setcap",
+            "#!/bin/sh\n[ \"$1\" = -r ] && set ''\necho \"$1\" >\"${0%/*}/all\"\n",
+        );
         bench.write("web", "");
         bench.write("all", "cap_chown,cap_net_raw=ep");
         let args = |name: &str, state: &str| json!({"path": "/scratch/web", "capability": name, "state": state});

@@ -34,7 +34,10 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let label = |l: &str| {
-        !l.is_empty() && l.len() <= 63 && !l.starts_with('-') && l.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_'))
+        !l.is_empty()
+            && l.len() <= 63
+            && !l.starts_with('-')
+            && l.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_'))
     };
     if args.name.len() > 64 || !args.name.split('.').all(label) {
         let failure = Failure::new(format!("`{}` cannot be the name of a host", args.name));
@@ -44,11 +47,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let before = host.files().read(file)?.unwrap_or_default();
     if String::from_utf8_lossy(&before).trim() != args.name {
         let content = Content::of(format!("{}\n", args.name).into_bytes());
-        host.files().converge(file, &Desired { entry: Some(Entry::File(content)), ..Desired::default() })?;
+        host.files()
+            .converge(file, &Desired { entry: Some(Entry::File(content)), ..Desired::default() })?;
     }
     host.converge_hostname(&args.name)?;
     let short = args.name.split('.').next().unwrap_or_default();
     let domain = args.name.split_once('.').map_or("", |(_, d)| d);
-    let facts = [("ansible_hostname", short), ("ansible_nodename", &args.name), ("ansible_fqdn", &args.name), ("ansible_domain", domain)];
-    Ok(Outcome::new().with("name", args.name.as_str()).with("ansible_facts", Value::map(facts.map(|(k, v)| (k, Value::str(v))))))
+    let facts = [
+        ("ansible_hostname", short),
+        ("ansible_nodename", &args.name),
+        ("ansible_fqdn", &args.name),
+        ("ansible_domain", domain),
+    ];
+    Ok(Outcome::new()
+        .with("name", args.name.as_str())
+        .with("ansible_facts", Value::map(facts.map(|(k, v)| (k, Value::str(v))))))
 }

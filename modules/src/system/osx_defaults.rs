@@ -49,8 +49,11 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let places =
-        args.path.split(':').filter(|folder| !folder.is_empty()).map(|folder| format!("{}/defaults", folder.trim_end_matches('/')));
+    let places = args
+        .path
+        .split(':')
+        .filter(|folder| !folder.is_empty())
+        .map(|folder| format!("{}/defaults", folder.trim_end_matches('/')));
     let Some(program) = places.into_iter().find(|program| host.has_program(program)) else {
         return Err(host.missing_program("defaults", "only macOS has it"));
     };
@@ -73,20 +76,27 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         && args.check_type
         && *kind != type_name(args.kind)
     {
-        let failure = Failure::new(format!("{key} is of type {kind}, not {}", type_name(args.kind)));
+        let failure =
+            Failure::new(format!("{key} is of type {kind}, not {}", type_name(args.kind)));
         return Err(failure.hint("`check_type: false` replaces it").into());
     }
     let present = before.map_or(Value::Null, |(_, value)| value);
     // Do not append values that the array already contains.
-    let (wanted, told) = match (args.array_add && args.kind == Type::Array, present.as_list(), wanted.as_list()) {
-        (true, Some(has), Some(more)) => {
-            let missing: Vec<Value> = more.iter().filter(|value| !has.contains(value)).cloned().collect();
-            (Value::list(has.iter().cloned().chain(missing.iter().cloned())), Value::list(missing))
-        }
-        _ => (wanted.clone(), wanted),
-    };
+    let (wanted, told) =
+        match (args.array_add && args.kind == Type::Array, present.as_list(), wanted.as_list()) {
+            (true, Some(has), Some(more)) => {
+                let missing: Vec<Value> =
+                    more.iter().filter(|value| !has.contains(value)).cloned().collect();
+                (
+                    Value::list(has.iter().cloned().chain(missing.iter().cloned())),
+                    Value::list(missing),
+                )
+            }
+            _ => (wanted.clone(), wanted),
+        };
     let name = format!("{} {key}", args.domain);
-    let observe = |host: &mut Host| Ok(defaults.read(host)?.map_or(Value::Null, |(_, value)| value));
+    let observe =
+        |host: &mut Host| Ok(defaults.read(host)?.map_or(Value::Null, |(_, value)| value));
     let setting = Setting { kind: "default", name: &name, field: "value" };
     host.converge_setting(setting, &wanted, observe, |_| vec![defaults.write(&told)])?;
     Ok(Outcome::new())
@@ -105,7 +115,11 @@ impl Defaults<'_> {
             Some("currentHost") => vec!["-currentHost"],
             Some(host) => vec!["-host", host],
         };
-        let words = [self.program.as_str()].into_iter().chain(host).chain([verb, &self.args.domain, self.key]);
+        let words = [self.program.as_str()].into_iter().chain(host).chain([
+            verb,
+            &self.args.domain,
+            self.key,
+        ]);
         words.map(str::to_owned).collect()
     }
 
@@ -115,10 +129,17 @@ impl Defaults<'_> {
         if !output.success() {
             // `defaults` prints "does not exist" for a missing domain or key.
             let said = String::from_utf8_lossy(&output.stderr).into_owned();
-            return if said.contains("does not exist") { Ok(None) } else { output.require("defaults cannot read").map(|_| None) };
+            return if said.contains("does not exist") {
+                Ok(None)
+            } else {
+                output.require("defaults cannot read").map(|_| None)
+            };
         }
         let kind = output.text().trim().trim_start_matches("Type is ").to_owned();
-        let text = host.query(&Command::new(self.command("read")))?.require("defaults cannot read")?.text();
+        let text = host
+            .query(&Command::new(self.command("read")))?
+            .require("defaults cannot read")?
+            .text();
         let text = text.trim_end_matches('\n');
         let value = match kind.as_str() {
             "boolean" => Value::Bool(text.trim() == "1"),
@@ -171,7 +192,8 @@ fn type_name(kind: Type) -> &'static str {
 
 /// Converts the task's value to the declared type; fails if it does not fit.
 fn convert_to_type(kind: Type, value: &Value) -> Result<Value, ModuleError> {
-    let wrong = || ModuleError::failed(format!("`value` is not of type {}: {value}", type_name(kind)));
+    let wrong =
+        || ModuleError::failed(format!("`value` is not of type {}: {value}", type_name(kind)));
     let text = value.to_string();
     Ok(match type_name(kind) {
         "boolean" => Value::Bool(match text.to_lowercase().as_str() {
@@ -181,14 +203,19 @@ fn convert_to_type(kind: Type, value: &Value) -> Result<Value, ModuleError> {
         }),
         "integer" => Value::Int(text.trim().parse().map_err(|_| wrong())?),
         "float" => Value::Float(text.trim().parse().map_err(|_| wrong())?),
-        "array" => Value::list(value.as_list().ok_or_else(wrong)?.iter().map(|item| Value::from(item.to_string()))),
+        "array" => Value::list(
+            value.as_list().ok_or_else(wrong)?.iter().map(|item| Value::from(item.to_string())),
+        ),
         _ => Value::from(text),
     })
 }
 
 /// Parses an array from `defaults read`, which prints one item per line, quoted if needed.
 fn items(text: &str) -> Vec<Value> {
-    let lines = text.lines().map(|line| line.trim().trim_end_matches(',')).filter(|line| !matches!(*line, "(" | ")" | ""));
+    let lines = text
+        .lines()
+        .map(|line| line.trim().trim_end_matches(','))
+        .filter(|line| !matches!(*line, "(" | ")" | ""));
     let plain = |line: &str| match line.strip_prefix('"').and_then(|line| line.strip_suffix('"')) {
         Some(quoted) => Value::from(quoted.replace("\\\"", "\"").replace("\\\\", "\\")),
         None => Value::str(line),
@@ -241,12 +268,24 @@ esac
         ] {
             bench.law(&MODULE, with(args));
         }
-        let more = json!({"key": "apps", "type": "array", "array_add": true, "value": ["Mail", "Notes"]});
+        let more =
+            json!({"key": "apps", "type": "array", "array_add": true, "value": ["Mail", "Notes"]});
         bench.law(&MODULE, with(more));
-        assert!(bench.read("dock.apps").unwrap().matches("Mail").count() == 1 && bench.read("dock.apps").unwrap().contains("Notes"));
+        assert!(
+            bench.read("dock.apps").unwrap().matches("Mail").count() == 1
+                && bench.read("dock.apps").unwrap().contains("Notes")
+        );
         assert_eq!(bench.read("dock.autohide").as_deref(), Some("boolean\n1\n"));
-        assert!(bench.failure(&MODULE, with(json!({"key": "size", "value": "x"}))).contains("is of type integer"));
-        assert!(bench.failure(&MODULE, with(json!({"key": "size", "type": "int", "value": "x"}))).contains("not of type integer"));
+        assert!(
+            bench
+                .failure(&MODULE, with(json!({"key": "size", "value": "x"})))
+                .contains("is of type integer")
+        );
+        assert!(
+            bench
+                .failure(&MODULE, with(json!({"key": "size", "type": "int", "value": "x"})))
+                .contains("not of type integer")
+        );
         bench.law(&MODULE, with(json!({"key": "size", "value": "wide", "check_type": false})));
         assert_eq!(bench.read("dock.size").as_deref(), Some("string\nwide\n"));
     }

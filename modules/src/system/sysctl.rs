@@ -53,26 +53,40 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let wanted = match (args.state, &args.value) {
         (State::Present, None) => {
-            return Err(Failure::new("`sysctl` needs the argument `value`").with("msg", "value cannot be None").into());
+            return Err(Failure::new("`sysctl` needs the argument `value`")
+                .with("msg", "value cannot be None")
+                .into());
         }
         (State::Present, Some(value)) => Some(number(one(value)?)),
         (State::Absent, _) => None,
     };
-    let is_invalid =
-        args.name.starts_with(['-', '#', ';']) || args.name.contains(|c: char| c.is_whitespace() || c == '=') || args.name.contains("..");
+    let is_invalid = args.name.starts_with(['-', '#', ';'])
+        || args.name.contains(|c: char| c.is_whitespace() || c == '=')
+        || args.name.contains("..");
     if is_invalid && args.state == State::Present {
-        return Err(ModuleError::failed(format!("`{}` cannot be the name of a parameter", args.name)));
+        return Err(ModuleError::failed(format!(
+            "`{}` cannot be the name of a parameter",
+            args.name
+        )));
     }
     let file = PathBuf::from(&args.sysctl_file);
     let before = host.files().read(&file)?;
     let there = Lines::of(before.as_deref().unwrap_or_default());
     let after = edit(there.clone(), &args.name, wanted.as_deref())?;
     if wanted.is_some() {
-        host.declare_part(&file, &there.whole(), &Part::new(PartKind::KernelParameter, &dotted(&args.name), "setting", &args.name))?;
+        host.declare_part(
+            &file,
+            &there.whole(),
+            &Part::new(PartKind::KernelParameter, &dotted(&args.name), "setting", &args.name),
+        )?;
     }
     let mut written = false;
     if after != there || (before.is_none() && wanted.is_some()) {
-        let desired = Desired { entry: Some(Entry::File(Content::of(after.bytes()))), follow: true, ..Desired::default() };
+        let desired = Desired {
+            entry: Some(Entry::File(Content::of(after.bytes()))),
+            follow: true,
+            ..Desired::default()
+        };
         written = host.files().converge(&file, &desired)?;
     }
     if let Some(value) = &wanted
@@ -86,7 +100,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         set?;
     }
     if wanted.is_some() && file == Path::new(DEFAULT_FILE) {
-        ensure_read_at_boot(host, &file, Path::new(DROP_IN_DIR), Path::new("/usr/lib/systemd/systemd-sysctl"))?;
+        ensure_read_at_boot(
+            host,
+            &file,
+            Path::new(DROP_IN_DIR),
+            Path::new("/usr/lib/systemd/systemd-sysctl"),
+        )?;
     }
     Ok(Outcome::new().with("name", args.name.as_str()).with("value", args.value.clone()))
 }
@@ -94,19 +113,29 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Symlinks `file` into `folder` (sysctl.d) so that it applies at boot, if systemd's `reader`
 /// exists and no link points to the file yet. systemd reads only directories (sysctl.d(5)), and
 /// since Debian 13 no package ships the link.
-fn ensure_read_at_boot(host: &mut Host, file: &Path, folder: &Path, reader: &Path) -> Result<(), ModuleError> {
+fn ensure_read_at_boot(
+    host: &mut Host,
+    file: &Path,
+    folder: &Path,
+    reader: &Path,
+) -> Result<(), ModuleError> {
     let reads = host.files().stat_followed(reader)?.is_some();
     let Some(names) = host.files().list(folder)?.filter(|_| reads) else { return Ok(()) };
     for name in names.iter().filter(|name| name.ends_with(".conf")) {
-        if host.files().followed(&folder.join(name)).is_ok_and(|leads_to| normal(&leads_to) == file) {
+        if host.files().followed(&folder.join(name)).is_ok_and(|leads_to| normal(&leads_to) == file)
+        {
             return Ok(());
         }
     }
     // A user's own file may already have the link's traditional name.
-    let free = ["99-sysctl.conf", "99-zz-sysctl.conf"].into_iter().find(|name| !names.iter().any(|known| known == name));
+    let free = ["99-sysctl.conf", "99-zz-sysctl.conf"]
+        .into_iter()
+        .find(|name| !names.iter().any(|known| known == name));
     let Some(link) = free.map(|name| folder.join(name)) else { return Ok(()) };
     let target = Path::new("..").join(file.file_name().unwrap_or_default());
-    host.files().converge(&link, &Desired { entry: Some(Entry::Link(target)), ..Desired::default() }).map(drop)
+    host.files()
+        .converge(&link, &Desired { entry: Some(Entry::Link(target)), ..Desired::default() })
+        .map(drop)
 }
 
 /// Collapses whitespace to single spaces, for comparison with the kernel's output.
@@ -157,7 +186,13 @@ fn edit(mut lines: Lines, name: &str, value: Option<&str>) -> Result<Lines, Modu
 /// Sets a parameter in the running kernel if it differs. This is recorded as a change only if
 /// `record` is true; otherwise the file's change covers it. `lenient` skips a parameter that cannot
 /// be read.
-fn converge_parameter(host: &mut Host, name: &str, value: &str, record: bool, lenient: bool) -> Result<(), ModuleError> {
+fn converge_parameter(
+    host: &mut Host,
+    name: &str,
+    value: &str,
+    record: bool,
+    lenient: bool,
+) -> Result<(), ModuleError> {
     let now = host.query(&Command::new(["sysctl", "-n", "--", name]))?;
     if now.success() && kernel_value::is_in_force(&dotted(name), &now.text(), value) {
         return Ok(());
@@ -168,7 +203,11 @@ fn converge_parameter(host: &mut Host, name: &str, value: &str, record: bool, le
     if !now.success() && !host.is_live() {
         // An earlier task may provide the parameter by loading a kernel module or starting a
         // service.
-        let failure = Failure::new(format!("cannot set {name}: exit code {}: {}", now.code, now.errors().trim()));
+        let failure = Failure::new(format!(
+            "cannot set {name}: exit code {}: {}",
+            now.code,
+            now.errors().trim()
+        ));
         if let failed @ ModuleError::Failed(_) = host.premature(failure) {
             return Err(failed);
         }
@@ -199,7 +238,8 @@ mod tests {
         bench.write("sysctl.d/10-other.conf", "");
         let links = |bench: &mut crate::tests::bench::Bench, reader: &str| {
             bench.host.begin(true, Vec::new());
-            let [file, folder, reader] = ["sysctl.conf", "sysctl.d", reader].map(|name| bench.path(name));
+            let [file, folder, reader] =
+                ["sysctl.conf", "sysctl.d", reader].map(|name| bench.path(name));
             ensure_read_at_boot(&mut bench.host, &file, &folder, &reader).unwrap();
             bench.host.finish().len()
         };
@@ -212,7 +252,10 @@ mod tests {
     fn lines_of_the_file() {
         let text = "# kernel.panic=1\nkernel.panic = 5\nnet/ipv4/tcp_rmem=4096 1  2\n";
         assert_eq!(edit(text, "kernel.panic", Some("5")), text);
-        assert_eq!(edit(text, "kernel.panic", Some("6")), text.replace("kernel.panic = 5", "kernel.panic=6"));
+        assert_eq!(
+            edit(text, "kernel.panic", Some("6")),
+            text.replace("kernel.panic = 5", "kernel.panic=6")
+        );
         assert_eq!(edit(text, "net.ipv4.tcp_rmem", Some("4096 1 2")), text);
         assert_eq!(edit(text, "kernel.panic", None), text.replace("kernel.panic = 5\n", ""));
         assert_eq!(edit("", "a.b", Some("1")), "a.b=1\n");

@@ -45,7 +45,8 @@ impl Bench {
         let TestHost { host, environment, .. } = &mut self.0;
         host.begin(live, environment.clone());
         let result = (module.converge)(&args, &mut self.host);
-        let tells = result.as_ref().is_ok_and(|outcome| outcome.returns.contains_key("ansible_facts"));
+        let tells =
+            result.as_ref().is_ok_and(|outcome| outcome.returns.contains_key("ansible_facts"));
         assert!(!tells || module.tells_facts, "{} declares that it tells facts", module.name);
         Ran { result, changes: self.host.finish() }
     }
@@ -62,11 +63,17 @@ impl Bench {
 
     /// Plans a task through the agent, which keeps its effects for later tasks. Returns the failure
     /// message on error.
-    pub(crate) fn as_agent(&mut self, module: &str, args: serde_json::Value) -> Result<Vec<Change>, String> {
+    pub(crate) fn as_agent(
+        &mut self,
+        module: &str,
+        args: serde_json::Value,
+    ) -> Result<Vec<Change>, String> {
         let args = self.arguments(&args);
         let environment = self.environment.clone();
-        let response =
-            crate::agent::work::planned(&mut self.0.host, Request { module: module.into(), args, environment, ..Request::default() });
+        let response = crate::agent::work::planned(
+            &mut self.0.host,
+            Request { module: module.into(), args, environment, ..Request::default() },
+        );
         match response.status {
             Status::Failed(failure) => Err(failure.message),
             _ => Ok(response.changes),
@@ -75,12 +82,17 @@ impl Bench {
 
     fn arguments(&self, args: &serde_json::Value) -> Map {
         let scratch = self.dir.path().display().to_string();
-        let args = serde_json::from_str(&args.to_string().replace("/scratch", &scratch)).expect("still JSON after the substitution");
+        let args = serde_json::from_str(&args.to_string().replace("/scratch", &scratch))
+            .expect("still JSON after the substitution");
         Value::from_json(&args).as_map().expect("arguments are an object").clone()
     }
 
     /// Runs a module live and expects it to succeed.
-    pub(crate) fn apply(&mut self, module: &Module, args: serde_json::Value) -> (Outcome, Vec<Change>) {
+    pub(crate) fn apply(
+        &mut self,
+        module: &Module,
+        args: serde_json::Value,
+    ) -> (Outcome, Vec<Change>) {
         let ran = self.run(true, module, args);
         (ran.result.expect("the module succeeds"), ran.changes)
     }
@@ -96,7 +108,11 @@ impl Bench {
     /// Plans, applies and applies again, asserting the module contract: the plan touches nothing
     /// and predicts the changes, and the second apply changes nothing. Returns the outcome and
     /// changes of the first apply.
-    pub(crate) fn law(&mut self, module: &Module, args: serde_json::Value) -> (Outcome, Vec<Change>) {
+    pub(crate) fn law(
+        &mut self,
+        module: &Module,
+        args: serde_json::Value,
+    ) -> (Outcome, Vec<Change>) {
         let before = self.tree();
         let mut planned = Host::new(Box::new(self.stock.clone()));
         std::mem::swap(&mut planned, &mut self.0.host);
@@ -122,8 +138,19 @@ impl Bench {
 }
 
 /// Return values that vary between runs, or that `engine` derives from other values.
-const IGNORED_RETURN_VALUES: [&str; 11] =
-    ["atime", "mtime", "ctime", "start", "end", "delta", "inode", "dev", "elapsed", "stdout_lines", "stderr_lines"];
+const IGNORED_RETURN_VALUES: [&str; 11] = [
+    "atime",
+    "mtime",
+    "ctime",
+    "start",
+    "end",
+    "delta",
+    "inode",
+    "dev",
+    "elapsed",
+    "stdout_lines",
+    "stderr_lines",
+];
 
 /// Lists the differences between a planned and an applied result, by path. Unknown values match
 /// anything.
@@ -131,22 +158,31 @@ pub(crate) fn otherwise(planned: &Value, applied: &Value, path: &str) -> Vec<Str
     match (planned.reveal(), applied.reveal()) {
         (Value::Unknown(_), _) => Vec::new(),
         (Value::Map(planned), Value::Map(applied)) => {
-            let names = planned.keys().chain(applied.keys().filter(|name| !planned.contains_key(*name)));
-            let names = names.filter(|name| !IGNORED_RETURN_VALUES.contains(&name.as_str().unwrap_or_default()));
+            let names =
+                planned.keys().chain(applied.keys().filter(|name| !planned.contains_key(*name)));
+            let names = names
+                .filter(|name| !IGNORED_RETURN_VALUES.contains(&name.as_str().unwrap_or_default()));
             let each = |name: &Value| match (planned.get(name), applied.get(name)) {
-                (Some(planned), Some(applied)) => otherwise(planned, applied, &format!("{path}.{name}")),
+                (Some(planned), Some(applied)) => {
+                    otherwise(planned, applied, &format!("{path}.{name}"))
+                }
                 (None, _) => vec![format!("{path}.{name} is missing")],
                 (_, None) => vec![format!("{path}.{name} is not there after all")],
             };
             names.flat_map(each).collect()
         }
-        (Value::List(planned), Value::List(applied)) if planned.len() == applied.len() => {
-            planned.iter().zip(applied.iter()).enumerate().flat_map(|(at, (a, b))| otherwise(a, b, &format!("{path}[{at}]"))).collect()
-        }
+        (Value::List(planned), Value::List(applied)) if planned.len() == applied.len() => planned
+            .iter()
+            .zip(applied.iter())
+            .enumerate()
+            .flat_map(|(at, (a, b))| otherwise(a, b, &format!("{path}[{at}]")))
+            .collect(),
         (planned, applied) if planned == applied => Vec::new(),
         // Treat "Would not run" and "Did not run" as equal.
         (Value::Str(planned), Value::Str(applied))
-            if planned.strip_prefix("Would").is_some_and(|rest| applied.strip_prefix("Did") == Some(rest)) =>
+            if planned
+                .strip_prefix("Would")
+                .is_some_and(|rest| applied.strip_prefix("Did") == Some(rest)) =>
         {
             Vec::new()
         }
@@ -176,7 +212,11 @@ pub(crate) fn tarball(members: &[(&str, &str, u32)]) -> Vec<u8> {
         header.set_gid(rustix::process::getegid().as_raw().into());
         header.set_mtime(1_700_000_000);
         header.set_size(content.len() as u64);
-        header.set_entry_type(if name.ends_with('/') { tar::EntryType::Directory } else { tar::EntryType::Regular });
+        header.set_entry_type(if name.ends_with('/') {
+            tar::EntryType::Directory
+        } else {
+            tar::EntryType::Regular
+        });
         builder.append_data(&mut header, name, content.as_bytes()).expect("a member");
     }
     builder.into_inner().expect("an archive")

@@ -11,7 +11,8 @@ use protocol::value::{Map, Value};
 use std::collections::HashMap;
 
 fn example(text: &str) -> Map {
-    let json: serde_json::Value = serde_json::from_str(text).unwrap_or_else(|e| panic!("not JSON: {e}: {text}"));
+    let json: serde_json::Value =
+        serde_json::from_str(text).unwrap_or_else(|e| panic!("not JSON: {e}: {text}"));
     Value::from_json(&json).as_map().unwrap_or_else(|| panic!("not an object: {text}")).clone()
 }
 
@@ -34,7 +35,11 @@ fn names_are_found_and_mean_one_module() {
             // Different collections may have modules with the same name.
             let full = format!("{}.{name}", module.collection);
             assert_eq!(seen.insert(full.clone(), module.name), None, "`{full}` names two modules");
-            assert_eq!(find(&full).map(|m| (m.name, m.collection)), Some((module.name, module.collection)), "{full}");
+            assert_eq!(
+                find(&full).map(|m| (m.name, m.collection)),
+                Some((module.name, module.collection)),
+                "{full}"
+            );
         }
     }
 }
@@ -47,7 +52,11 @@ fn everything_is_documented() {
         assert!(!module.examples.is_empty(), "`{name}` has no example");
         let mut arguments: Vec<&Argument> = (module.arguments)().iter().collect();
         while let Some(argument) = arguments.pop() {
-            assert!(argument.doc.len() > 3, "`{name}`: the argument `{}` is not documented", argument.name);
+            assert!(
+                argument.doc.len() > 3,
+                "`{name}`: the argument `{}` is not documented",
+                argument.name
+            );
             arguments.extend(argument.kind.options());
         }
     }
@@ -57,10 +66,16 @@ fn everything_is_documented() {
 fn examples_are_accepted_and_unknown_arguments_refused() {
     for (module, text) in examples() {
         let mut given = example(text);
-        (module.check)(&given).unwrap_or_else(|e| panic!("`{}` refuses its example {text}: {e}", module.name));
+        (module.check)(&given)
+            .unwrap_or_else(|e| panic!("`{}` refuses its example {text}: {e}", module.name));
         given.insert(Value::str("no_such_argument"), Value::Int(1));
         let refused = (module.check)(&given).expect_err("an unknown argument is refused");
-        assert_eq!(refused.argument.as_deref(), Some("no_such_argument"), "{}: {refused}", module.name);
+        assert_eq!(
+            refused.argument.as_deref(),
+            Some("no_such_argument"),
+            "{}: {refused}",
+            module.name
+        );
     }
 }
 
@@ -78,8 +93,12 @@ fn null_names_one_of_the_arguments_that_a_task_needs() {
         let module = find(name).unwrap();
         let refused = (module.check)(&Map::default()).expect_err("none is named");
         assert_eq!(refused.familiar, Some(format!("one of the following is required: {needs}")));
-        let Ran { result, changes, .. } = bench.run(true, module, serde_json::json!({"name": null}));
-        assert!(result.is_ok() && changes.is_empty(), "`{name}` has nothing to do: {result:?} {changes:?}");
+        let Ran { result, changes, .. } =
+            bench.run(true, module, serde_json::json!({"name": null}));
+        assert!(
+            result.is_ok() && changes.is_empty(),
+            "`{name}` has nothing to do: {result:?} {changes:?}"
+        );
     }
 }
 
@@ -87,11 +106,22 @@ fn null_names_one_of_the_arguments_that_a_task_needs() {
 fn unknown_options_inside_of_arguments_are_refused() {
     let mut seen = 0;
     for module in MODULES {
-        for argument in (module.arguments)().iter().filter(|argument| !argument.kind.options().is_empty()) {
-            let given = Value::map([(argument.name, Value::map([("no_such_option", Value::Int(1))]))]);
-            let refused =
-                arguments::refuse_unknown(module.name, given.as_map().unwrap(), (module.arguments)()).expect_err("it is not declared");
-            assert!(refused.message.ends_with("has no option `no_such_option`"), "`{}`: {refused}", module.name);
+        for argument in
+            (module.arguments)().iter().filter(|argument| !argument.kind.options().is_empty())
+        {
+            let given =
+                Value::map([(argument.name, Value::map([("no_such_option", Value::Int(1))]))]);
+            let refused = arguments::refuse_unknown(
+                module.name,
+                given.as_map().unwrap(),
+                (module.arguments)(),
+            )
+            .expect_err("it is not declared");
+            assert!(
+                refused.message.ends_with("has no option `no_such_option`"),
+                "`{}`: {refused}",
+                module.name
+            );
             seen += 1;
         }
     }
@@ -102,14 +132,22 @@ fn unknown_options_inside_of_arguments_are_refused() {
 fn aliases_of_arguments_mean_one_argument() {
     for module in MODULES {
         let declared = (module.arguments)();
-        let mut names: Vec<&str> = declared.iter().flat_map(|a| std::iter::once(a.name).chain(a.aliases.iter().copied())).collect();
+        let mut names: Vec<&str> = declared
+            .iter()
+            .flat_map(|a| std::iter::once(a.name).chain(a.aliases.iter().copied()))
+            .collect();
         names.sort_unstable();
         let double = names.windows(2).find(|pair| pair[0] == pair[1]);
         assert_eq!(double, None, "`{}` declares an argument twice", module.name);
         for argument in declared.iter().filter(|a| a.required) {
             let without: Map = Map::default();
             assert!(arguments::find(&without, argument).is_none());
-            assert!((module.check)(&without).is_err(), "`{}` needs `{}` but accepts nothing", module.name, argument.name);
+            assert!(
+                (module.check)(&without).is_err(),
+                "`{}` needs `{}` but accepts nothing",
+                module.name,
+                argument.name
+            );
         }
     }
 }
@@ -123,7 +161,8 @@ fn changes_or_error(ran: Ran) -> Result<Vec<Change>, String> {
     }
 }
 
-/// Modules whose examples fail in an empty directory, because they need input files. The playbooks in `tests/contract` provide those.
+/// Modules whose examples fail in an empty directory, because they need input files. The playbooks
+/// in `tests/contract` provide those.
 const NEED_INPUT_FILES: [&str; 11] = [
     "assemble",
     "deploy_helper",
@@ -151,12 +190,26 @@ fn the_plan_is_what_happens_and_happens_once() {
         let applied = changes_or_error(bench.run(true, module, given.clone()));
         assert_eq!(planned, applied, "`{}`: the plan is what happens: {text}", module.name);
         let Ok(changes) = &applied else {
-            assert!(NEED_INPUT_FILES.contains(&module.name), "`{}`: the example fails: {text}: {applied:?}", module.name);
+            assert!(
+                NEED_INPUT_FILES.contains(&module.name),
+                "`{}`: the example fails: {text}: {applied:?}",
+                module.name
+            );
             continue;
         };
-        assert_eq!(planned_again, Ok(Vec::new()), "`{}`: a plan sees what it planned: {text}", module.name);
+        assert_eq!(
+            planned_again,
+            Ok(Vec::new()),
+            "`{}`: a plan sees what it planned: {text}",
+            module.name
+        );
         let again = changes_or_error(bench.run(true, module, given.clone()));
-        assert_eq!(again, Ok(Vec::new()), "`{}`: a second apply changes nothing: {text}", module.name);
+        assert_eq!(
+            again,
+            Ok(Vec::new()),
+            "`{}`: a second apply changes nothing: {text}",
+            module.name
+        );
         let plan = changes_or_error(bench.run(false, module, given));
         assert_eq!(plan, Ok(Vec::new()), "`{}`: a plan after apply is empty: {text}", module.name);
         run += usize::from(!changes.is_empty());
@@ -183,7 +236,10 @@ fn a_plan_does_not_fail_for_what_it_cannot_know() {
         let mut bench = Bench::new();
         let by_itself = changes_or_error(bench.run(false, module, given.clone()));
         let mut bench = Bench::new();
-        bench.host.overlay().add_maker("something", host::overlay::makers::PossibleEffects::Anything);
+        bench
+            .host
+            .overlay()
+            .add_maker("something", host::overlay::makers::PossibleEffects::Anything);
         let afterwards = bench.run(false, module, given).result;
         let fails = matches!(&afterwards, Err(ModuleError::Failed(_)));
         assert!(

@@ -20,7 +20,9 @@ fn bench() -> Bench {
 fn planned(bench: &mut Bench, module: &Module, args: serde_json::Value) -> Vec<String> {
     let ran = bench.plan(module, args);
     ran.result.expect("planned");
-    let field = |field: &protocol::change::Field| format!("{}: {} -> {}", field.name, field.before, field.after);
+    let field = |field: &protocol::change::Field| {
+        format!("{}: {} -> {}", field.name, field.before, field.after)
+    };
     let told = |change: &Change| {
         let mark = change.brought_by.as_deref().unwrap_or("sure");
         let fields: Vec<String> = change.fields.iter().map(field).collect();
@@ -33,16 +35,36 @@ fn planned(bench: &mut Bench, module: &Module, args: serde_json::Value) -> Vec<S
 fn what_a_task_declares_is_shown_whatever_a_package_brings() {
     let mut bench = bench();
     let site = json!({"dest": "/scratch/etc/conf.d/site.conf", "content": "a\n", "mode": "0640", "owner": "0", "group": "0"});
-    let [change] = planned(&mut bench, &crate::files::copy::MODULE, site.clone()).try_into().expect("one change, and no folder");
-    assert!(change.starts_with("Create file (the package shop) state: (known after apply) -> file"), "{change}");
+    let [change] = planned(&mut bench, &crate::files::copy::MODULE, site.clone())
+        .try_into()
+        .expect("one change, and no folder");
+    assert!(
+        change.starts_with("Create file (the package shop) state: (known after apply) -> file"),
+        "{change}"
+    );
     assert!(change.contains("content: (known after apply) -> a\n"), "{change}");
-    assert_eq!(planned(&mut bench, &crate::files::copy::MODULE, site), Vec::<String>::new(), "the plan remembers it");
+    assert_eq!(
+        planned(&mut bench, &crate::files::copy::MODULE, site),
+        Vec::<String>::new(),
+        "the plan remembers it"
+    );
     let other = json!({"dest": "/scratch/other/site.conf", "content": "a\n"});
-    assert!(bench.plan(&crate::files::copy::MODULE, other).result.is_err(), "the package does not bring that folder");
-    let gone = planned(&mut bench, &crate::files::file::MODULE, json!({"path": "/scratch/etc/default", "state": "absent"}));
+    assert!(
+        bench.plan(&crate::files::copy::MODULE, other).result.is_err(),
+        "the package does not bring that folder"
+    );
+    let gone = planned(
+        &mut bench,
+        &crate::files::file::MODULE,
+        json!({"path": "/scratch/etc/default", "state": "absent"}),
+    );
     assert_eq!(gone, ["Delete file (the package shop) state: (known after apply) -> absent"]);
     assert_eq!(
-        planned(&mut bench, &crate::files::file::MODULE, json!({"path": "/scratch/etc/default", "state": "absent"})),
+        planned(
+            &mut bench,
+            &crate::files::file::MODULE,
+            json!({"path": "/scratch/etc/default", "state": "absent"})
+        ),
         Vec::<String>::new()
     );
 }
@@ -54,20 +76,42 @@ fn of_a_file_to_come_the_lines_are_shown_that_will_be_there() {
         let args = crate::tests::bench::merged(json!({"path": "/scratch/etc/shop.conf"}), &more);
         planned(&mut bench, &crate::files::edit::lineinfile::MODULE, args)
     };
-    assert_eq!(edit(json!({"regexp": "^a=", "line": "a=1"})), ["Update file (the package shop) content: (known after apply) -> a=1\n"]);
-    assert_eq!(edit(json!({"line": "b=2"})), ["Update file (sure) content: (known after apply) -> b=2\n"], "only what is new");
+    assert_eq!(
+        edit(json!({"regexp": "^a=", "line": "a=1"})),
+        ["Update file (the package shop) content: (known after apply) -> a=1\n"]
+    );
+    assert_eq!(
+        edit(json!({"line": "b=2"})),
+        ["Update file (sure) content: (known after apply) -> b=2\n"],
+        "only what is new"
+    );
     assert_eq!(edit(json!({"line": "b=2"})), Vec::<String>::new());
     let gone = edit(json!({"regexp": "^c=", "state": "absent"}));
-    assert_eq!(gone, ["Update file (sure) content: (known after apply) -> without lines that match `^c=`"]);
+    assert_eq!(
+        gone,
+        ["Update file (sure) content: (known after apply) -> without lines that match `^c=`"]
+    );
     let mode = |mode: &str| json!({"path": "/scratch/etc/shop.conf", "mode": mode});
-    assert_eq!(planned(&mut bench, &crate::files::file::MODULE, mode("0644")), ["Update file (sure) mode: (known after apply) -> 0644"]);
-    assert_eq!(planned(&mut bench, &crate::files::file::MODULE, mode("0600")), ["Update file (sure) mode: 0644 -> 0600"]);
-    let stat = bench.run(false, &crate::files::stat::MODULE, json!({"path": "/scratch/etc/shop.conf"})).result.expect("there");
+    assert_eq!(
+        planned(&mut bench, &crate::files::file::MODULE, mode("0644")),
+        ["Update file (sure) mode: (known after apply) -> 0644"]
+    );
+    assert_eq!(
+        planned(&mut bench, &crate::files::file::MODULE, mode("0600")),
+        ["Update file (sure) mode: 0644 -> 0600"]
+    );
+    let stat = bench
+        .run(false, &crate::files::stat::MODULE, json!({"path": "/scratch/etc/shop.conf"}))
+        .result
+        .expect("there");
     let stat = stat.returns.get("stat").cloned().expect("told");
-    let told = ["exists", "isreg", "mode", "size", "uid"].map(|name| stat.get(name).expect("told").to_string());
+    let told = ["exists", "isreg", "mode", "size", "uid"]
+        .map(|name| stat.get(name).expect("told").to_string());
     assert_eq!(told, ["True", "True", "0600", "(known after apply)", "(known after apply)"]);
     assert!(matches!(
-        bench.run(false, &crate::files::slurp::MODULE, json!({"src": "/scratch/etc/shop.conf"})).result,
+        bench
+            .run(false, &crate::files::slurp::MODULE, json!({"src": "/scratch/etc/shop.conf"}))
+            .result,
         Err(ModuleError::Unknown(_))
     ));
 }
@@ -75,13 +119,26 @@ fn of_a_file_to_come_the_lines_are_shown_that_will_be_there() {
 /// A plan must not fail on paths under a directory that an earlier task fills with unknown content.
 #[test]
 fn below_what_a_task_brings_nothing_fails_the_plan() {
-    let here = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the repository").display().to_string();
+    let here = std::path::Path::new(env!("CARGO_MANIFEST_DIR"))
+        .parent()
+        .expect("the repository")
+        .display()
+        .to_string();
     let bringers = [
-        ("mount", json!({"path": "/scratch/new", "src": "store:/x", "fstype": "nfs", "state": "mounted", "fstab": "/scratch/fstab"})),
-        ("mount", json!({"path": "/scratch/new", "src": "/etc", "fstype": "none", "opts": "bind", "state": "ephemeral"})),
+        (
+            "mount",
+            json!({"path": "/scratch/new", "src": "store:/x", "fstype": "nfs", "state": "mounted", "fstab": "/scratch/fstab"}),
+        ),
+        (
+            "mount",
+            json!({"path": "/scratch/new", "src": "/etc", "fstype": "none", "opts": "bind", "state": "ephemeral"}),
+        ),
         ("git", json!({"repo": here, "dest": "/scratch/new"})),
         ("git", json!({"repo": "/scratch/to-come", "dest": "/scratch/new"})),
-        ("unarchive", json!({"src": "/scratch/to-come", "dest": "/scratch/new", "remote_src": true})),
+        (
+            "unarchive",
+            json!({"src": "/scratch/to-come", "dest": "/scratch/new", "remote_src": true}),
+        ),
         ("unarchive", json!({"src": "/scratch/to-come", "dest": "/scratch", "remote_src": true})),
         ("command", json!({"_raw_params": "tar -xf /x.tar -C /scratch/new"})),
         ("shell", json!({"_raw_params": "make install"})),
@@ -93,7 +150,10 @@ fn below_what_a_task_brings_nothing_fails_the_plan() {
     let file = "/scratch/new/sub/file";
     let followers = [
         ("copy", json!({"dest": file, "content": "x\n"})),
-        ("copy", json!({"dest": "/scratch/new/sub/", "_blob": "", "_source_name": "file", "content": "x\n"})),
+        (
+            "copy",
+            json!({"dest": "/scratch/new/sub/", "_blob": "", "_source_name": "file", "content": "x\n"}),
+        ),
         ("copy", json!({"dest": "/scratch/copy", "src": file, "remote_src": true})),
         ("file", json!({"path": file, "state": "touch"})),
         ("file", json!({"path": file, "mode": "0600"})),
@@ -105,7 +165,10 @@ fn below_what_a_task_brings_nothing_fails_the_plan() {
         ("lineinfile", json!({"path": file, "line": "x"})),
         ("blockinfile", json!({"path": file, "block": "x"})),
         ("replace", json!({"path": file, "regexp": "a", "replace": "b"})),
-        ("ini_file", json!({"path": file, "section": "a", "option": "b", "value": "c", "create": false})),
+        (
+            "ini_file",
+            json!({"path": file, "section": "a", "option": "b", "value": "c", "create": false}),
+        ),
         ("xml", json!({"path": file, "xpath": "/a", "value": "b"})),
         ("stat", json!({"path": file})),
         ("slurp", json!({"src": file})),
@@ -117,13 +180,22 @@ fn below_what_a_task_brings_nothing_fails_the_plan() {
         ("command", json!({"_raw_params": "./run", "chdir": "/scratch/new/sub"})),
         ("command", json!({"_raw_params": file})),
         ("script", json!({"_blob": "", "_raw_params": "x.sh", "chdir": "/scratch/new/sub"})),
-        ("cron", json!({"name": "x", "cron_file": "/scratch/new/sub/cron", "job": "x", "user": "root"})),
-        ("acl", json!({"path": file, "entity": "root", "etype": "user", "permissions": "r", "state": "present"})),
+        (
+            "cron",
+            json!({"name": "x", "cron_file": "/scratch/new/sub/cron", "job": "x", "user": "root"}),
+        ),
+        (
+            "acl",
+            json!({"path": file, "entity": "root", "etype": "user", "permissions": "r", "state": "present"}),
+        ),
         ("pip", json!({"requirements": file, "virtualenv": "/scratch/new/sub/venv"})),
         ("make", json!({"chdir": "/scratch/new/sub"})),
         ("tempfile", json!({"path": "/scratch/new/sub"})),
         ("openssl_privatekey", json!({"path": file})),
-        ("mount", json!({"path": "/scratch/new/sub/m", "src": "/scratch/new/sub", "fstype": "none", "opts": "bind", "state": "ephemeral"})),
+        (
+            "mount",
+            json!({"path": "/scratch/new/sub/m", "src": "/scratch/new/sub", "fstype": "none", "opts": "bind", "state": "ephemeral"}),
+        ),
     ];
     let mut failed = Vec::new();
     for (bringer, brings) in &bringers {
@@ -153,10 +225,19 @@ fn what_is_mounted_hides_what_was_there() {
     let mut bench = Bench::new();
     bench.write("new/old.conf", "a\n");
     let copy = |name: &str| json!({"dest": format!("/scratch/new/{name}"), "content": "a\n"});
-    assert_eq!(planned(&mut bench, &crate::files::copy::MODULE, copy("old.conf")), Vec::<String>::new());
-    let mount = json!({"path": "/scratch/new", "src": "none", "fstype": "tmpfs", "state": "ephemeral"});
+    assert_eq!(
+        planned(&mut bench, &crate::files::copy::MODULE, copy("old.conf")),
+        Vec::<String>::new()
+    );
+    let mount =
+        json!({"path": "/scratch/new", "src": "none", "fstype": "tmpfs", "state": "ephemeral"});
     bench.as_agent("mount", mount.clone()).expect("planned");
-    let [change] = planned(&mut bench, &crate::files::copy::MODULE, copy("old.conf")).try_into().expect("it is written anew");
+    let [change] = planned(&mut bench, &crate::files::copy::MODULE, copy("old.conf"))
+        .try_into()
+        .expect("it is written anew");
     assert!(change.starts_with("Create file (sure)"), "nothing else can be in it: {change}");
-    assert!(bench.plan(&crate::files::copy::MODULE, copy("sub/x")).result.is_err(), "its folder is certain to be missing");
+    assert!(
+        bench.plan(&crate::files::copy::MODULE, copy("sub/x")).result.is_err(),
+        "its folder is certain to be missing"
+    );
 }

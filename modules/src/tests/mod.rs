@@ -15,5 +15,8 @@ mod untrusted_input;
 /// The README's example module must be identical to `motd.rs`, which is compiled and tested.
 #[test]
 fn the_readme_has_the_example_as_it_is() {
-    assert!(include_str!("../../README.md").contains(&format!("```rust\n{}```\n", include_str!("motd.rs"))));
+    assert!(
+        include_str!("../../README.md")
+            .contains(&format!("```rust\n{}```\n", include_str!("motd.rs")))
+    );
 }

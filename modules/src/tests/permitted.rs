@@ -30,7 +30,9 @@ fn a_plan_fails_for_an_immutable_file_as_its_apply_does() {
     bench.write("other/kept", "x");
     let gone = json!({"path": "/scratch/other", "state": "absent"});
     for live in [false, true] {
-        let Err(ModuleError::Failed(failure)) = bench.run(live, &crate::files::file::MODULE, gone.clone()).result else {
+        let Err(ModuleError::Failed(failure)) =
+            bench.run(live, &crate::files::file::MODULE, gone.clone()).result
+        else {
             panic!("it is gone")
         };
         assert!(failure.message.contains("other/a/program is immutable"), "{}", failure.message);
@@ -41,7 +43,16 @@ fn a_plan_fails_for_an_immutable_file_as_its_apply_does() {
     // An earlier task in the plan can clear the flag.
     bench.host.forget();
     assert!(bench.run(false, &crate::files::file::MODULE, flags("-i")).result.is_ok());
-    assert!(bench.run(false, &crate::files::copy::MODULE, json!({"dest": "/scratch/fixed", "content": "new"})).result.is_ok());
+    assert!(
+        bench
+            .run(
+                false,
+                &crate::files::copy::MODULE,
+                json!({"dest": "/scratch/fixed", "content": "new"})
+            )
+            .result
+            .is_ok()
+    );
     bench.host.forget();
     bench.apply(&crate::files::file::MODULE, flags("-i"));
 }

@@ -10,7 +10,8 @@ fn a_tree_goes_whatever_its_names_are() {
     let mut bench = Bench::new();
     bench.write("other/kept", "x");
     bench.write("d/a/b/c", "x");
-    std::fs::write(bench.path("d/a").join(std::ffi::OsStr::from_bytes(b"caf\xe9")), "x").expect("written");
+    std::fs::write(bench.path("d/a").join(std::ffi::OsStr::from_bytes(b"caf\xe9")), "x")
+        .expect("written");
     std::os::unix::fs::symlink("../other", bench.path("d/link")).expect("made");
     bench.law(&crate::files::file::MODULE, json!({"path": "/scratch/d", "state": "absent"}));
     assert_eq!(bench.tree(), ["other/ 755", "other/kept 644 x"]);
@@ -20,8 +21,18 @@ fn a_tree_goes_whatever_its_names_are() {
 fn enter_mount_namespace() -> bool {
     // SAFETY: only this test's thread gets its own mount table and file system context; nothing
     // else is unshared.
-    let unshared = unsafe { rustix::thread::unshare_unsafe(rustix::thread::UnshareFlags::NEWNS | rustix::thread::UnshareFlags::FS) };
-    unshared.is_ok() && mount_change("/", rustix::mount::MountPropagationFlags::PRIVATE | rustix::mount::MountPropagationFlags::REC).is_ok()
+    let unshared = unsafe {
+        rustix::thread::unshare_unsafe(
+            rustix::thread::UnshareFlags::NEWNS | rustix::thread::UnshareFlags::FS,
+        )
+    };
+    unshared.is_ok()
+        && mount_change(
+            "/",
+            rustix::mount::MountPropagationFlags::PRIVATE
+                | rustix::mount::MountPropagationFlags::REC,
+        )
+        .is_ok()
 }
 
 #[test]
@@ -39,10 +50,16 @@ fn what_is_mounted_below_stays_with_all_it_holds() {
     let message = bench.failure(&crate::files::file::MODULE, given.clone());
     assert!(message.contains("app/uploads is mounted below it"), "{message}");
     assert!(planned.result.is_err() && planned.changes.is_empty());
-    assert_eq!((bench.read("share/photo").as_deref(), bench.read("app/program").as_deref()), (Some("precious"), Some("x")));
+    assert_eq!(
+        (bench.read("share/photo").as_deref(), bench.read("app/program").as_deref()),
+        (Some("precious"), Some("x"))
+    );
     // The low-level removal refuses too, even without the earlier check.
     let error = host::files::remove::remove(&bench.path("app")).expect_err("refused");
-    assert_eq!((error.kind(), bench.read("share/photo").as_deref()), (std::io::ErrorKind::ResourceBusy, Some("precious")));
+    assert_eq!(
+        (error.kind(), bench.read("share/photo").as_deref()),
+        (std::io::ErrorKind::ResourceBusy, Some("precious"))
+    );
     unmount(bench.path("app/uploads"), UnmountFlags::empty()).expect("unmounted");
     bench.law(&crate::files::file::MODULE, given);
     assert_eq!(bench.read("share/photo").as_deref(), Some("precious"));

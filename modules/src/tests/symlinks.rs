@@ -43,16 +43,27 @@ fn who_leads_to_what_is_not_theirs_is_told_or_refused() {
         return;
     }
     let mut home = bench(0o755, ANN);
-    home.apply(&crate::files::edit::lineinfile::MODULE, json!({"path": "/scratch/d/l", "line": "two"}));
+    home.apply(
+        &crate::files::edit::lineinfile::MODULE,
+        json!({"path": "/scratch/d/l", "line": "two"}),
+    );
     let warnings = home.host.take_warnings();
     assert!(warnings[0].contains("which is not theirs"), "{warnings:?}");
     let keys = json!({"user": "root", "path": "/scratch/d/l", "manage_dir": false, "key": "ssh-ed25519 AAAA x"});
-    assert!(home.failure(&crate::accounts::authorized_key::MODULE, keys).starts_with("will not follow"));
+    assert!(
+        home.failure(&crate::accounts::authorized_key::MODULE, keys).starts_with("will not follow")
+    );
     // A recursive change affects everything in the directory, but not the targets of symlinks.
-    home.law(&crate::files::file::MODULE, json!({"path": "/scratch/d", "state": "directory", "recurse": true, "mode": "0700"}));
+    home.law(
+        &crate::files::file::MODULE,
+        json!({"path": "/scratch/d", "state": "directory", "recurse": true, "mode": "0700"}),
+    );
     assert!(home.tree().contains(&"secret 644 one\ntwo\n".to_string()));
     lchown(home.path("secret"), Some(ANN), None).expect("given");
-    home.apply(&crate::files::edit::lineinfile::MODULE, json!({"path": "/scratch/d/l", "line": "three"}));
+    home.apply(
+        &crate::files::edit::lineinfile::MODULE,
+        json!({"path": "/scratch/d/l", "line": "three"}),
+    );
     assert_eq!(home.host.take_warnings(), Vec::<String>::new());
 }
 
@@ -66,11 +77,22 @@ fn nobody_is_given_what_their_links_lead_to() {
     symlink("../root", home.path("d/f")).expect("made");
     lchown(home.path("d/f"), Some(ANN), None).expect("given");
     let before = home.tree();
-    let of = |json: serde_json::Value| crate::tests::bench::merged(json, &json!({"owner": ANN.to_string()}));
+    let of = |json: serde_json::Value| {
+        crate::tests::bench::merged(json, &json!({"owner": ANN.to_string()}))
+    };
     for (module, args) in [
-        (&crate::files::edit::lineinfile::MODULE, of(json!({"path": "/scratch/d/l", "line": "two"}))),
-        (&crate::files::edit::blockinfile::MODULE, of(json!({"path": "/scratch/d/l", "block": "two"}))),
-        (&crate::files::edit::replace::MODULE, of(json!({"path": "/scratch/d/l", "regexp": "one", "replace": "two"}))),
+        (
+            &crate::files::edit::lineinfile::MODULE,
+            of(json!({"path": "/scratch/d/l", "line": "two"})),
+        ),
+        (
+            &crate::files::edit::blockinfile::MODULE,
+            of(json!({"path": "/scratch/d/l", "block": "two"})),
+        ),
+        (
+            &crate::files::edit::replace::MODULE,
+            of(json!({"path": "/scratch/d/l", "regexp": "one", "replace": "two"})),
+        ),
         (&crate::files::file::MODULE, of(json!({"path": "/scratch/d/l", "state": "file"}))),
         (&crate::files::file::MODULE, json!({"path": "/scratch/d/l", "mode": "0666"})),
         (&crate::files::file::MODULE, of(json!({"path": "/scratch/d/f/new", "state": "touch"}))),
@@ -78,7 +100,10 @@ fn nobody_is_given_what_their_links_lead_to() {
         (&crate::files::copy::MODULE, json!({"dest": "/scratch/d/f/new", "content": "x"})),
     ] {
         let message = home.failure(module, args.clone());
-        assert!(message.starts_with("will not follow") && message.contains("is a link of"), "{args}: {message}");
+        assert!(
+            message.starts_with("will not follow") && message.contains("is a link of"),
+            "{args}: {message}"
+        );
     }
     assert_eq!(home.tree(), before);
     // The symlink is followed if its owner also owns the target.

@@ -25,8 +25,14 @@ struct Row {
 const KEY: &str = "AAAAC3NzaC1lZDI1NTE5AAAAIKPbpMDtcJgmI8XRUSwXMxbVo5ep5CkGdNz1tQhMBM3c";
 
 fn rows() -> Vec<Row> {
-    let row =
-        |module, common, steps: [Value; 3], others| Row { module, common, steps: steps.to_vec(), others, returns: true, several: &[] };
+    let row = |module, common, steps: [Value; 3], others| Row {
+        module,
+        common,
+        steps: steps.to_vec(),
+        others,
+        returns: true,
+        several: &[],
+    };
     vec![
         Row {
             several: &["line"],
@@ -42,32 +48,52 @@ fn rows() -> Vec<Row> {
             ..row(
                 &crate::files::edit::blockinfile::MODULE,
                 json!({"path": "/scratch/f"}),
-                [json!({"block": "x=1\n"}), json!({"block": "x=2\ny=\u{e9}"}), json!({"state": "absent"})],
+                [
+                    json!({"block": "x=1\n"}),
+                    json!({"block": "x=2\ny=\u{e9}"}),
+                    json!({"state": "absent"}),
+                ],
                 &["%=%", "# BEGIN %"],
             )
         },
         row(
             &crate::files::edit::ini_file::MODULE,
             json!({"path": "/scratch/f", "section": "s", "option": "x"}),
-            [json!({"value": "1"}), json!({"value": "2\n", "no_extra_spaces": true}), json!({"state": "absent"})],
+            [
+                json!({"value": "1"}),
+                json!({"value": "2\n", "no_extra_spaces": true}),
+                json!({"state": "absent"}),
+            ],
             &["% = %", "w =\n  %\n  %", "%=% \\\n  %", ";%"],
         ),
         row(
             &crate::services::cron::MODULE,
             json!({"cron_file": "/scratch/f", "name": "x y\n", "user": "root"}),
-            [json!({"job": "true"}), json!({"job": "false\n", "hour": "3"}), json!({"state": "absent"})],
+            [
+                json!({"job": "true"}),
+                json!({"job": "false\n", "hour": "3"}),
+                json!({"state": "absent"}),
+            ],
             &["5 4 * * * root /srv/%", "#Ansible: %\n* * * * * daemon %", "W=%"],
         ),
         row(
             &crate::accounts::authorized_key::MODULE,
             json!({"path": "/scratch/f", "user": "root", "manage_dir": false, "key": format!("ssh-ed25519 {KEY} x")}),
-            [json!({}), json!({"comment": "y", "key_options": "no-pty"}), json!({"state": "absent"})],
+            [
+                json!({}),
+                json!({"comment": "y", "key_options": "no-pty"}),
+                json!({"state": "absent"}),
+            ],
             &["ssh-rsa AAAA% %", "command=\"% %\" ssh-rsa AAAA%"],
         ),
         row(
             &crate::network::known_hosts::MODULE,
             json!({"path": "/scratch/f", "name": "x"}),
-            [json!({"key": "x ssh-rsa AAAA"}), json!({"key": "x ssh-rsa BBBB\n"}), json!({"state": "absent"})],
+            [
+                json!({"key": "x ssh-rsa AAAA"}),
+                json!({"key": "x ssh-rsa BBBB\n"}),
+                json!({"state": "absent"}),
+            ],
             &["% ssh-rsa AAAA% %", "w,% ssh-ed25519 AAAA"],
         ),
         Row {
@@ -75,7 +101,11 @@ fn rows() -> Vec<Row> {
             ..row(
                 &crate::accounts::pam_limits::MODULE,
                 json!({"dest": "/scratch/f", "domain": "x", "limit_type": "soft", "limit_item": "nofile"}),
-                [json!({"value": "1"}), json!({"value": "2", "comment": "y\n"}), json!({"value": "3"})],
+                [
+                    json!({"value": "1"}),
+                    json!({"value": "2", "comment": "y\n"}),
+                    json!({"value": "3"}),
+                ],
                 &["% soft nofile 10", "x - nofile 5 # %"],
             )
         },
@@ -92,7 +122,11 @@ fn rows() -> Vec<Row> {
         row(
             &crate::storage::mount::MODULE,
             json!({"fstab": "/scratch/f", "path": "/mnt/x y", "src": "/dev/x", "fstype": "ext4"}),
-            [json!({"state": "present"}), json!({"state": "present", "opts": "ro"}), json!({"state": "absent_from_fstab"})],
+            [
+                json!({"state": "present"}),
+                json!({"state": "present", "opts": "ro"}),
+                json!({"state": "absent_from_fstab"}),
+            ],
             &["/srv/% /mnt/% none bind,noauto 0 0", "LABEL=% none swap sw"],
         ),
         row(
@@ -122,7 +156,11 @@ fn rows() -> Vec<Row> {
             ..row(
                 &crate::selinux::MODULE,
                 json!({"configfile": "/scratch/f"}),
-                [json!({"state": "disabled"}), json!({"state": "disabled", "policy": "mls"}), json!({"state": "disabled", "policy": "x"})],
+                [
+                    json!({"state": "disabled"}),
+                    json!({"state": "disabled", "policy": "mls"}),
+                    json!({"state": "disabled", "policy": "x"}),
+                ],
                 &["%=%"],
             )
         },
@@ -148,9 +186,19 @@ trait Random {
 
 impl Random for Chance {
     fn word(&mut self) -> Vec<u8> {
-        const LETTERS: [&[u8]; 8] = [b"a", b"b7", b"\xe9", b"\xff", "\u{e9}".as_bytes(), b"\x85", "\u{4f60}".as_bytes(), b"\xa0"];
+        const LETTERS: [&[u8]; 8] = [
+            b"a",
+            b"b7",
+            b"\xe9",
+            b"\xff",
+            "\u{e9}".as_bytes(),
+            b"\x85",
+            "\u{4f60}".as_bytes(),
+            b"\xa0",
+        ];
         let length = 1 + self.below(4);
-        (0..length).fold(b"w".to_vec(), |word, _| [&word, LETTERS[self.below(LETTERS.len())]].concat())
+        (0..length)
+            .fold(b"w".to_vec(), |word, _| [&word, LETTERS[self.below(LETTERS.len())]].concat())
     }
 
     fn file(&mut self, others: &[&str], head: &str) -> Vec<u8> {
@@ -165,7 +213,11 @@ impl Random for Chance {
             }
             text.extend(end.as_bytes());
         }
-        let length = if self.below(3) == 0 && text.len() > head.len() + 1 { text.trim_ascii_end().len() } else { text.len() };
+        let length = if self.below(3) == 0 && text.len() > head.len() + 1 {
+            text.trim_ascii_end().len()
+        } else {
+            text.len()
+        };
         text.truncate(length);
         text
     }
@@ -175,9 +227,11 @@ impl Random for Chance {
 /// ending.
 fn preserves_lines(after: &[u8], before: &[u8]) -> bool {
     let mut there = after.split_inclusive(|byte| *byte == b'\n');
-    before
-        .split_inclusive(|byte| *byte == b'\n')
-        .all(|line| there.any(|own| own == line || own.strip_prefix(line).is_some_and(|end| end.trim_ascii().is_empty())))
+    before.split_inclusive(|byte| *byte == b'\n').all(|line| {
+        there.any(|own| {
+            own == line || own.strip_prefix(line).is_some_and(|end| end.trim_ascii().is_empty())
+        })
+    })
 }
 
 /// The content that a file must start with for the module's entry to have a place in it.
@@ -205,12 +259,21 @@ fn the_rest_of_a_file_stays_byte_by_byte() {
             for step in &row.steps {
                 bench.law(row.module, merged(row.common.clone(), step));
                 let after = std::fs::read(bench.path(file)).unwrap_or_default();
-                let shown = || format!("{name} {step}:\n{}\n{}", before.escape_ascii(), after.escape_ascii());
+                let shown = || {
+                    format!("{name} {step}:\n{}\n{}", before.escape_ascii(), after.escape_ascii())
+                };
                 assert!(preserves_lines(&after, &before), "{}", shown());
             }
             let after = std::fs::read(bench.path(file)).unwrap_or_default();
-            let is_back = after.strip_prefix(before.as_slice()).is_some_and(|end| end.trim_ascii().is_empty() && end.len() <= 2);
-            assert!(!row.returns || is_back, "{name}:\n{}\n{}", before.escape_ascii(), after.escape_ascii());
+            let is_back = after
+                .strip_prefix(before.as_slice())
+                .is_some_and(|end| end.trim_ascii().is_empty() && end.len() <= 2);
+            assert!(
+                !row.returns || is_back,
+                "{name}:\n{}\n{}",
+                before.escape_ascii(),
+                after.escape_ascii()
+            );
         }
     }
 }
@@ -223,8 +286,14 @@ fn only_what_matches_is_replaced() {
         let (above, below) = (chance.file(&["%=%"], "# first\n"), chance.file(&["%=%"], "\n"));
         let with = |own: &str| [above.as_slice(), own.as_bytes(), below.as_slice()].concat();
         bench.write("f", with("x=1"));
-        bench.law(&crate::files::edit::replace::MODULE, json!({"path": "/scratch/f", "regexp": "x=1", "replace": "x=\u{e9}"}));
-        assert_eq!(std::fs::read(bench.path("f")).unwrap().escape_ascii().to_string(), with("x=\u{e9}").escape_ascii().to_string());
+        bench.law(
+            &crate::files::edit::replace::MODULE,
+            json!({"path": "/scratch/f", "regexp": "x=1", "replace": "x=\u{e9}"}),
+        );
+        assert_eq!(
+            std::fs::read(bench.path("f")).unwrap().escape_ascii().to_string(),
+            with("x=\u{e9}").escape_ascii().to_string()
+        );
     }
 }
 
@@ -236,8 +305,9 @@ fn no_value_adds_a_line() {
         for step in &row.steps {
             let args = merged(row.common.clone(), step);
             for (argument, value) in args.as_object().unwrap() {
-                let Some(text) = value.as_str().filter(|text| !text.contains("/scratch") && !row.several.contains(&argument.as_str()))
-                else {
+                let Some(text) = value.as_str().filter(|text| {
+                    !text.contains("/scratch") && !row.several.contains(&argument.as_str())
+                }) else {
                     continue;
                 };
                 for sign in ["\n", "\r"] {
@@ -247,7 +317,8 @@ fn no_value_adds_a_line() {
                     args[argument] = format!("{}{sign}evil", text.trim_end()).into();
                     let result = bench.run(true, row.module, args).result;
                     let after = bench.read(file).unwrap_or_default();
-                    let added = after.split(['\n', '\r']).any(|line| line.trim_start().starts_with("evil"));
+                    let added =
+                        after.split(['\n', '\r']).any(|line| line.trim_start().starts_with("evil"));
                     assert!(!added, "`{}`: `{argument}` adds a line: {after:?}", row.module.name);
                     refused += usize::from(
                         matches!(result, Err(ModuleError::Failed(failure)) if failure.message.contains(&format!("`{argument}`"))),
@@ -261,14 +332,23 @@ fn no_value_adds_a_line() {
 
 #[test]
 fn text_in_utf_16_gets_no_lines_in_utf_8() {
-    let utf16 = |text: &str| [0xfeff].into_iter().chain(text.encode_utf16()).flat_map(u16::to_le_bytes).collect::<Vec<u8>>();
+    let utf16 = |text: &str| {
+        [0xfeff]
+            .into_iter()
+            .chain(text.encode_utf16())
+            .flat_map(u16::to_le_bytes)
+            .collect::<Vec<u8>>()
+    };
     let mut bench = Bench::new();
     let before = utf16("[s]\r\nx=1\r\n");
     for (module, more) in [
         (&crate::files::edit::lineinfile::MODULE, json!({"line": "y=2"})),
         (&crate::files::edit::blockinfile::MODULE, json!({"block": "y=2"})),
         (&crate::files::edit::replace::MODULE, json!({"regexp": "x", "replace": "y"})),
-        (&crate::files::edit::ini_file::MODULE, json!({"section": "s", "option": "x", "value": "2"})),
+        (
+            &crate::files::edit::ini_file::MODULE,
+            json!({"section": "s", "option": "x", "value": "2"}),
+        ),
         (&crate::accounts::htpasswd::MODULE, json!({"name": "ann", "password": "x"})),
     ] {
         bench.write("f", &before);
@@ -276,8 +356,15 @@ fn text_in_utf_16_gets_no_lines_in_utf_8() {
         assert!(said.contains("is in UTF-16"), "{}: {said}", module.name);
         assert_eq!(std::fs::read(bench.path("f")).unwrap(), before, "{}", module.name);
     }
-    bench.apply(&crate::files::edit::lineinfile::MODULE, json!({"path": "/scratch/f", "line": "y=2", "encoding": "utf-16"}));
+    bench.apply(
+        &crate::files::edit::lineinfile::MODULE,
+        json!({"path": "/scratch/f", "line": "y=2", "encoding": "utf-16"}),
+    );
     let text = std::fs::read(bench.path("f")).unwrap();
-    let units: Vec<u16> = text.chunks(2).map(|pair| u16::from_le_bytes([pair[0], pair[1]])).collect();
-    assert!(String::from_utf16(&units).unwrap().contains("x=1\r\ny=2"), "it can be edited as what it is");
+    let units: Vec<u16> =
+        text.chunks(2).map(|pair| u16::from_le_bytes([pair[0], pair[1]])).collect();
+    assert!(
+        String::from_utf16(&units).unwrap().contains("x=1\r\ny=2"),
+        "it can be edited as what it is"
+    );
 }

@@ -9,7 +9,9 @@ use crate::tests::bench::{Bench, Chance};
 use host::accounts::{parse_group, parse_passwd};
 use host::clients::zookeeper;
 use host::overlay::Overlay;
-use protocol::messages::{FromAgent, Request, Response, Status, ToAgent, compressed, encode, read_frame};
+use protocol::messages::{
+    FromAgent, Request, Response, Status, ToAgent, compressed, encode, read_frame,
+};
 use protocol::value::Value;
 use serde_json::json;
 use std::io::{self, Read, Write};
@@ -60,7 +62,9 @@ impl Read for Server {
 impl Write for Server {
     /// Copies the request ID into the response.
     fn write(&mut self, request: &[u8]) -> io::Result<usize> {
-        if let (Some(number), Some(to)) = (request.get(4..8), self.says.get_mut(4..8).filter(|to| to[0] == 0)) {
+        if let (Some(number), Some(to)) =
+            (request.get(4..8), self.says.get_mut(4..8).filter(|to| to[0] == 0))
+        {
             to.copy_from_slice(number);
         }
         self.at = 0;
@@ -86,21 +90,40 @@ fn targets() -> Vec<Target> {
     let request = Request {
         id: 7,
         module: "copy".into(),
-        args: Value::from_json(&json!({"dest": "/x", "content": ["a", {"b": [1, 2.5, null, true]}]})).as_map().cloned().expect("a map"),
+        args: Value::from_json(
+            &json!({"dest": "/x", "content": ["a", {"b": [1, 2.5, null, true]}]}),
+        )
+        .as_map()
+        .cloned()
+        .expect("a map"),
         ..Request::default()
     };
-    let response = Response { id: 7, status: Status::Unknown("why".into()), warnings: vec!["x".repeat(9000)], ..Response::default() };
-    let frames = [encode(&ToAgent::Run(Box::new(request))), encode(&ToAgent::Stop), encode(&FromAgent::Done(response))];
+    let response = Response {
+        id: 7,
+        status: Status::Unknown("why".into()),
+        warnings: vec!["x".repeat(9000)],
+        ..Response::default()
+    };
+    let frames = [
+        encode(&ToAgent::Run(Box::new(request))),
+        encode(&ToAgent::Stop),
+        encode(&FromAgent::Done(response)),
+    ];
     let frames = frames.into_iter().flat_map(|frame| {
         let frame = frame.expect("encoded");
         [compressed(frame.clone()), frame]
     });
     let plan = {
         let mut bench = Bench::new();
-        module(&mut bench, &crate::files::file::MODULE, &json!({"path": "/scratch/a", "state": "directory"}));
+        module(
+            &mut bench,
+            &crate::files::file::MODULE,
+            &json!({"path": "/scratch/a", "state": "directory"}),
+        );
         bench.host.take_overlay()
     };
-    let texts = |texts: &[&str]| texts.iter().map(|text| text.as_bytes().to_vec()).collect::<Vec<_>>();
+    let texts =
+        |texts: &[&str]| texts.iter().map(|text| text.as_bytes().to_vec()).collect::<Vec<_>>();
     vec![
         Target {
             name: "messages",
@@ -111,11 +134,20 @@ fn targets() -> Vec<Target> {
             },
             samples: frames.collect(),
         },
-        Target { name: "the memory of a plan", read: |bytes, _| drop(Overlay::parse(bytes)), samples: vec![plan] },
+        Target {
+            name: "the memory of a plan",
+            read: |bytes, _| drop(Overlay::parse(bytes)),
+            samples: vec![plan],
+        },
         Target {
             name: "certificates",
             read: |bytes, _| {
-                drop((certificate::describe(bytes), csr::describe(bytes), crl::describe(bytes, true), public_key::describe(bytes)));
+                drop((
+                    certificate::describe(bytes),
+                    csr::describe(bytes),
+                    crl::describe(bytes, true),
+                    public_key::describe(bytes),
+                ));
             },
             samples: ["CERTIFICATE", "CERTIFICATE REQUEST", "X509 CRL"]
                 .iter()
@@ -124,14 +156,25 @@ fn targets() -> Vec<Target> {
                     include_bytes!("../certificates/x509/samples/all.csr"),
                     include_bytes!("../certificates/x509/samples/a.crl"),
                 ])
-                .flat_map(|(label, pem)| [crate::certificates::x509::asn1::decode::decoded(pem, &[label]).expect("a sample"), pem.to_vec()])
+                .flat_map(|(label, pem)| {
+                    [
+                        crate::certificates::x509::asn1::decode::decoded(pem, &[label])
+                            .expect("a sample"),
+                        pem.to_vec(),
+                    ]
+                })
                 .collect(),
         },
         Target {
             name: "answers of ZooKeeper",
             read: |bytes, _| {
                 let mut session = zookeeper::Session::over(Server::new(bytes));
-                drop((session.read("/a"), session.children("/a"), session.create("/a/b", b"1"), session.remove("/a", true)));
+                drop((
+                    session.read("/a"),
+                    session.children("/a"),
+                    session.create("/a/b", b"1"),
+                    session.remove("/a", true),
+                ));
             },
             samples: vec![
                 answer(0, &[&b"\0\0\0\x02on"[..], &[1; 68]].concat()),
@@ -146,13 +189,20 @@ fn targets() -> Vec<Target> {
                 let text = String::from_utf8_lossy(bytes);
                 drop((parse_passwd(&text), parse_group(&text)));
             },
-            samples: texts(&["root:x:0:0:root:/root:/bin/bash\n+::::::\nweb:x:33:33::/var/www:\n", "root:x:0:\nadm:x:4:a,b\n"]),
+            samples: texts(&[
+                "root:x:0:0:root:/root:/bin/bash\n+::::::\nweb:x:33:33::/var/www:\n",
+                "root:x:0:\nadm:x:4:a,b\n",
+            ]),
         },
         Target {
             name: "XML",
             read: |bytes, bench| {
                 let (document, path) = (String::from_utf8_lossy(bytes), "/a/b[@c='1']/text()");
-                module(bench, &crate::files::edit::xml::MODULE, &json!({"xmlstring": document, "xpath": path, "value": "2"}));
+                module(
+                    bench,
+                    &crate::files::edit::xml::MODULE,
+                    &json!({"xmlstring": document, "xpath": path, "value": "2"}),
+                );
             },
             samples: texts(&[
                 "<?xml version='1.0'?>\n<!DOCTYPE a [<!ENTITY e 'x'>]>\n<a xmlns:n='u'><!-- c --><b c=\"1\">&e;&#65;<![CDATA[<]]></b><n:d/></a>\n",
@@ -222,7 +272,11 @@ fn mutate(chance: &mut Chance, sample: &[u8]) -> Vec<u8> {
             0 => drop(bytes.drain(from..to)),
             1 => drop(bytes.splice(at..at, bytes[from..to].to_vec()).collect::<Vec<_>>()),
             2 if at < bytes.len() => bytes[at] = chance.below(256) as u8,
-            _ => drop(bytes.splice(at..at, PIECES[chance.below(PIECES.len())].iter().copied()).collect::<Vec<_>>()),
+            _ => drop(
+                bytes
+                    .splice(at..at, PIECES[chance.below(PIECES.len())].iter().copied())
+                    .collect::<Vec<_>>(),
+            ),
         }
     }
     bytes
@@ -236,7 +290,10 @@ fn thread_cpu_time() -> Duration {
 
 #[test]
 fn readers_survive_what_others_send() {
-    let seconds = std::env::var("ENGINE_FUZZ_SECONDS").ok().and_then(|s| s.parse().ok()).map(Duration::from_secs);
+    let seconds = std::env::var("ENGINE_FUZZ_SECONDS")
+        .ok()
+        .and_then(|s| s.parse().ok())
+        .map(Duration::from_secs);
     let (started, targets, mut bench) = (Instant::now(), targets(), Bench::new());
     let mut seed = 0;
     while seed < 400 || seconds.is_some_and(|s| started.elapsed() < s) {
@@ -248,7 +305,12 @@ fn readers_survive_what_others_send() {
             let read = catch_unwind(AssertUnwindSafe(|| (target.read)(&bytes, &mut bench)));
             let shown = || String::from_utf8_lossy(&bytes).into_owned();
             assert!(read.is_ok(), "{}, seed {seed}: panicked at {:?}", target.name, shown());
-            assert!(thread_cpu_time() - began < Duration::from_secs(20), "{}, seed {seed}: {:?} took too long", target.name, shown());
+            assert!(
+                thread_cpu_time() - began < Duration::from_secs(20),
+                "{}, seed {seed}: {:?} took too long",
+                target.name,
+                shown()
+            );
         }
         seed += 1;
     }

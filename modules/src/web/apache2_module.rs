@@ -44,22 +44,35 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let available = Path::new("/etc/apache2/mods-available");
     let is_debian = host.files().stat_followed(available)?.is_some();
-    if is_debian && args.state == State::Present && host.files().stat_followed(&available.join(format!("{name}.load")))?.is_none() {
-        let failure = Failure::new(format!("Failed to set module {name} to enabled: there is no module {name}"));
+    if is_debian
+        && args.state == State::Present
+        && host.files().stat_followed(&available.join(format!("{name}.load")))?.is_none()
+    {
+        let failure = Failure::new(format!(
+            "Failed to set module {name} to enabled: there is no module {name}"
+        ));
         return Err(failure.hint("is the package that brings it installed?").into());
     }
     check_config(args, host)?;
     let observe = |host: &mut Host| {
         let enabled = if is_debian {
-            host.files().stat(&Path::new("/etc/apache2/mods-enabled").join(format!("{name}.load")))?.is_some()
+            host.files()
+                .stat(&Path::new("/etc/apache2/mods-enabled").join(format!("{name}.load")))?
+                .is_some()
         } else {
             host.query(&Command::new(["a2enmod", "-q", name]))?.success()
         };
         Ok(if enabled { Value::str("enabled") } else { Value::Null })
     };
     let wanted = if args.state == State::Present { Value::str("enabled") } else { Value::Null };
-    let command = Command::new([program].into_iter().chain(args.force.then_some("-f")).chain([name]));
-    let settled = host.converge_setting(Setting { kind: "apache module", name, field: "state" }, &wanted, observe, |_| vec![command])?;
+    let command =
+        Command::new([program].into_iter().chain(args.force.then_some("-f")).chain([name]));
+    let settled = host.converge_setting(
+        Setting { kind: "apache module", name, field: "state" },
+        &wanted,
+        observe,
+        |_| vec![command],
+    )?;
     if settled.differed && host.is_live() {
         check_config(args, host)?;
     }
@@ -73,7 +86,11 @@ fn check_config(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
         // The plan has yet to install Apache.
         return Ok(());
     }
-    let Some(program) = ["apache2ctl", "apachectl"].into_iter().find(|program| host.has_program(program)) else { return Ok(()) };
+    let Some(program) =
+        ["apache2ctl", "apachectl"].into_iter().find(|program| host.has_program(program))
+    else {
+        return Ok(());
+    };
     let output = host.query(&Command::new([program, "-M"]))?;
     if output.success() {
         return Ok(());
@@ -104,7 +121,10 @@ mod tests {
     #[test]
     fn a_configuration_that_apache_refuses() {
         let mut bench = Bench::new();
-        bench.program("a2enmod", "#!/bin/sh\n[ \"$1\" = -q ] && exec test -e \"$0.done\"\ntouch \"$0.done\"\n");
+        bench.program(
+            "a2enmod",
+            "#!/bin/sh\n[ \"$1\" = -q ] && exec test -e \"$0.done\"\ntouch \"$0.done\"\n",
+        );
         bench.program("apache2ctl", "#!/bin/sh\necho 'AH00534: No MPM loaded.' >&2\nexit 1\n");
         let mut args = json!({"name": "mpm_event", "identifier": "mpm_event_module"});
         assert!(bench.failure(&MODULE, args.clone()).contains("AH00534"));

@@ -76,7 +76,8 @@ crate::module! {
 pub(crate) const DAY: Duration = Duration::from_secs(86_400);
 
 fn request(args: &Args, url: &str) -> Request {
-    let headers = args.headers.iter().flatten().map(|(name, value)| (name.to_string(), value.to_string()));
+    let headers =
+        args.headers.iter().flatten().map(|(name, value)| (name.to_string(), value.to_string()));
     Request {
         headers: headers.collect(),
         // A large file can take much longer than `timeout`.
@@ -84,9 +85,15 @@ fn request(args: &Args, url: &str) -> Request {
         patience: Duration::from_secs(args.timeout.max(1)),
         validate_certs: args.validate_certs,
         use_proxy: args.use_proxy,
-        login: args.url_username.clone().map(|user| (user, args.url_password.clone().unwrap_or_default())),
+        login: args
+            .url_username
+            .clone()
+            .map(|user| (user, args.url_password.clone().unwrap_or_default())),
         eager_login: args.force_basic_auth,
-        client_certificate: args.client_cert.clone().map(|certificate| (certificate, args.client_key.clone())),
+        client_certificate: args
+            .client_cert
+            .clone()
+            .map(|certificate| (certificate, args.client_key.clone())),
         agent: args.http_agent.clone(),
         decompress: args.decompress,
         unredirected: args.unredirected_headers.clone(),
@@ -109,7 +116,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut asked = request(args, &args.url);
     if let (Some(stat), false) = (&there, args.force) {
         match &wanted {
-            Some(wanted) if host.files().digest(&args.dest, &wanted.algorithm)?.as_deref() == Some(&wanted.hex) => {
+            Some(wanted)
+                if host.files().digest(&args.dest, &wanted.algorithm)?.as_deref()
+                    == Some(&wanted.hex) =>
+            {
                 return kept(args, host, outcome.with("msg", "file already exists"), began);
             }
             // The checksum does not match, so download regardless of the file's age.
@@ -119,11 +129,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let answer = match host.fetch(&asked) {
         // If the file does not exist yet, the task will create it whatever the server sends.
-        Err(ModuleError::Unknown(_)) if there.is_none() && !host.is_live() => return plan_download(args, host, into, outcome),
+        Err(ModuleError::Unknown(_)) if there.is_none() && !host.is_live() => {
+            return plan_download(args, host, into, outcome);
+        }
         answer => answer.map_err(|halt| with_url_and_dest(halt, args))?,
     };
     if answer.status == Some(304) {
-        return kept(args, host, outcome.with("msg", "HTTP Error 304: Not Modified").with("status_code", 304), began);
+        return kept(
+            args,
+            host,
+            outcome.with("msg", "HTTP Error 304: Not Modified").with("status_code", 304),
+            began,
+        );
     }
     if answer.status.is_some_and(|status| !(200..300).contains(&status)) {
         return Err(host.premature_in_plan(refused(args, &answer)));
@@ -137,10 +154,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Records that the file will be created, with unknown checksums and size, in a plan that cannot
 /// reach the server yet. `into` is true if `dest` is a directory.
-fn plan_download(args: &Args, host: &mut Host, into: bool, outcome: Outcome) -> Result<Outcome, ModuleError> {
+fn plan_download(
+    args: &Args,
+    host: &mut Host,
+    into: bool,
+    outcome: Outcome,
+) -> Result<Outcome, ModuleError> {
     let name = file_name(&Response { url: args.url.clone(), ..Response::default() });
     let dest = if into { args.dest.join(name) } else { args.dest.clone() };
-    host.foresee_file(&dest, args.desired(), &format!("the answer of {}", without_password(&args.url)))?;
+    host.foresee_file(
+        &dest,
+        args.desired(),
+        &format!("the answer of {}", without_password(&args.url)),
+    )?;
     let open = ["checksum_src", "md5sum", "size"].map(|name| (name, Value::unknown(name)));
     let outcome = outcome.with("dest", dest.display().to_string());
     Ok(open.into_iter().fold(outcome, |outcome, (name, value)| outcome.with(name, value)))
@@ -149,9 +175,10 @@ fn plan_download(args: &Args, host: &mut Host, into: bool, outcome: Outcome) -> 
 /// Adds `url`, without its password, and `dest` to a failure's result.
 fn with_url_and_dest(halt: ModuleError, args: &Args) -> ModuleError {
     match halt {
-        ModuleError::Failed(failure) => {
-            failure.with("url", without_password(&args.url)).with("dest", args.dest.display().to_string()).into()
-        }
+        ModuleError::Failed(failure) => failure
+            .with("url", without_password(&args.url))
+            .with("dest", args.dest.display().to_string())
+            .into(),
         unknown => unknown,
     }
 }
@@ -159,11 +186,15 @@ fn with_url_and_dest(halt: ModuleError, args: &Args) -> ModuleError {
 /// Returns the failure for a response with an unsuccessful HTTP status.
 fn refused(args: &Args, answer: &Response) -> Failure {
     let status = answer.status.unwrap_or_default();
-    Failure::new(format!("Request failed: {} answered {status} {}", without_password(&args.url), answer.reason))
-        .with("status_code", i64::from(status))
-        .with("response", format!("HTTP Error {status}: {}", answer.reason))
-        .with("url", without_password(&args.url))
-        .with("dest", args.dest.display().to_string())
+    Failure::new(format!(
+        "Request failed: {} answered {status} {}",
+        without_password(&args.url),
+        answer.reason
+    ))
+    .with("status_code", i64::from(status))
+    .with("response", format!("HTTP Error {status}: {}", answer.reason))
+    .with("url", without_password(&args.url))
+    .with("dest", args.dest.display().to_string())
 }
 
 /// Returns true if `dest` is an existing directory. Fails if the destination's parent directory is
@@ -184,10 +215,18 @@ fn is_dest_directory(args: &Args, host: &mut Host) -> Result<bool, ModuleError> 
     Ok(false)
 }
 
-/// Finishes the task without a download: only sets the attributes of the existing file, and builds the result.
-fn kept(args: &Args, host: &mut Host, outcome: Outcome, began: Instant) -> Result<Outcome, ModuleError> {
+/// Finishes the task without a download: only sets the attributes of the existing file, and builds
+/// the result.
+fn kept(
+    args: &Args,
+    host: &mut Host,
+    outcome: Outcome,
+    began: Instant,
+) -> Result<Outcome, ModuleError> {
     host.files().converge(&args.dest, &args.desired())?;
-    let outcome = outcome.with("dest", args.dest.display().to_string()).with("elapsed", began.elapsed().as_secs());
+    let outcome = outcome
+        .with("dest", args.dest.display().to_string())
+        .with("elapsed", began.elapsed().as_secs());
     host.describe(&args.dest, outcome)
 }
 
@@ -205,7 +244,13 @@ fn save_download(
         None => None,
     };
     let outcome = outcome
-        .with("msg", format!("OK ({} bytes)", answer.header("content-length").unwrap_or_else(|| answer.body.len().to_string())))
+        .with(
+            "msg",
+            format!(
+                "OK ({} bytes)",
+                answer.header("content-length").unwrap_or_else(|| answer.body.len().to_string())
+            ),
+        )
         .with("status_code", answer.status.map(i64::from))
         .with("checksum_dest", before.clone())
         .with("checksum_src", digest::hex("sha1", &answer.body))
@@ -214,7 +259,13 @@ fn save_download(
         .with("elapsed", began.elapsed().as_secs());
     // Keep a symlink if its target already has this content; otherwise replace it with the file.
     let follow = before == digest::hex("sha1", &answer.body);
-    let kept = host.edit(&dest, Content::of(answer.body), Desired { follow, ..args.desired() }, args.backup, None)?;
+    let kept = host.edit(
+        &dest,
+        Content::of(answer.body),
+        Desired { follow, ..args.desired() },
+        args.backup,
+        None,
+    )?;
     let outcome = host.with_copy(outcome, kept);
     host.describe(&dest, outcome)
 }
@@ -223,7 +274,9 @@ fn save_download(
 /// URL.
 pub(crate) fn file_name(answer: &Response) -> String {
     let given = answer.header("content-disposition").and_then(|value| {
-        let name = value.split(';').find_map(|part| part.trim().strip_prefix("filename=").map(|n| n.trim_matches('"').to_string()))?;
+        let name = value.split(';').find_map(|part| {
+            part.trim().strip_prefix("filename=").map(|n| n.trim_matches('"').to_string())
+        })?;
         // Never let the server choose the directory.
         name.rsplit('/').next().map(str::to_string).filter(|name| !name.is_empty() && name != "..")
     });
@@ -251,7 +304,9 @@ impl Checksum {
             return Ok(None);
         }
         let malformed = || {
-            Failure::new(format!("the checksum {text:?} does not have the form ALGORITHM:HEX")).hint("for example sha256:9f86d081…").into()
+            Failure::new(format!("the checksum {text:?} does not have the form ALGORITHM:HEX"))
+                .hint("for example sha256:9f86d081…")
+                .into()
         };
         let (algorithm, hex) = text.split_once(':').ok_or_else(malformed)?;
         let Some(sample) = digest::hex(algorithm, b"") else {
@@ -260,14 +315,16 @@ impl Checksum {
             )));
         };
         // As in Ansible, ignore punctuation and whitespace that were copied along with the digest.
-        let hex: String = hex.chars().filter(|c| c.is_alphanumeric()).collect::<String>().to_lowercase();
+        let hex: String =
+            hex.chars().filter(|c| c.is_alphanumeric()).collect::<String>().to_lowercase();
         if hex.len() != sample.len() || !hex.chars().all(|c| c.is_ascii_hexdigit()) {
             return Err(malformed());
         }
         Ok(Some(Checksum { algorithm: algorithm.to_lowercase(), hex }))
     }
 
-    /// Returns the checksum that the task requires, if any. For `ALGORITHM:URL`, downloads that list and looks up the file's digest in it.
+    /// Returns the checksum that the task requires, if any. For `ALGORITHM:URL`, downloads that
+    /// list and looks up the file's digest in it.
     fn wanted(args: &Args, host: &mut Host) -> Result<Option<Checksum>, ModuleError> {
         if !args.sha256sum.is_empty() {
             host.warn("`sha256sum` is gone from Ansible: write `checksum: sha256:…`".to_string());
@@ -275,7 +332,9 @@ impl Checksum {
                 return Checksum::parse(&format!("sha256:{}", args.sha256sum));
             }
         }
-        let Some((algorithm, list)) = args.checksum.split_once(':').filter(|(_, rest)| rest.contains("://")) else {
+        let Some((algorithm, list)) =
+            args.checksum.split_once(':').filter(|(_, rest)| rest.contains("://"))
+        else {
             return Checksum::parse(&args.checksum);
         };
         let answer = host.fetch(&request(args, list))?;
@@ -286,7 +345,10 @@ impl Checksum {
         let name = file_name(&Response { url: args.url.clone(), ..Response::default() });
         match find_digest(&text, &name) {
             Some(hex) => Checksum::parse(&format!("{algorithm}:{hex}")),
-            None => Err(ModuleError::failed(format!("{} holds no digest of {name:?}", without_password(list)))),
+            None => Err(ModuleError::failed(format!(
+                "{} holds no digest of {name:?}",
+                without_password(list)
+            ))),
         }
     }
 
@@ -327,7 +389,8 @@ fn find_digest(text: &str, name: &str) -> Option<String> {
 /// 5.6.7).
 pub(crate) fn http_date(seconds: f64) -> String {
     const DAYS: [&str; 7] = ["Thu", "Fri", "Sat", "Sun", "Mon", "Tue", "Wed"];
-    const MONTHS: [&str; 12] = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
+    const MONTHS: [&str; 12] =
+        ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
     let seconds = seconds as i64;
     let (days, of_day) = (seconds.div_euclid(86_400), seconds.rem_euclid(86_400));
     // Civil date by Howard Hinnant's `civil_from_days`.
@@ -361,11 +424,16 @@ mod tests {
         let list = "aa  ./other\nbb *dir/file.tgz\n";
         assert_eq!(find_digest(list, "file.tgz").as_deref(), Some("bb"));
         let tagged = "SHA256 (a b.tgz) = 11\nSHA256 (file.tgz) = 22.\n";
-        assert_eq!((find_digest(tagged, "file.tgz").as_deref(), find_digest(tagged, "a b.tgz").as_deref()), (Some("22."), Some("11")));
+        assert_eq!(
+            (find_digest(tagged, "file.tgz").as_deref(), find_digest(tagged, "a b.tgz").as_deref()),
+            (Some("22."), Some("11"))
+        );
         assert_eq!(find_digest("cc\n", "x").as_deref(), Some("cc"));
         assert_eq!(find_digest(list, "no"), None);
-        let (bare, copied) =
-            (Checksum::parse("md5:d41d8cd98f00b204e9800998ecf8427e"), Checksum::parse("md5: D41D8CD9-8F00B204E9800998ECF8427E."));
+        let (bare, copied) = (
+            Checksum::parse("md5:d41d8cd98f00b204e9800998ecf8427e"),
+            Checksum::parse("md5: D41D8CD9-8F00B204E9800998ECF8427E."),
+        );
         assert!(bare.is_ok() && bare.ok() == copied.ok());
         assert!(Checksum::parse("sha256:zz").is_err() && Checksum::parse("crc:00").is_err());
     }
@@ -385,36 +453,64 @@ mod tests {
     fn names_of_files() {
         let answer = |url: &str, disposition: Option<&str>| Response {
             url: url.into(),
-            headers: disposition.map(|d| ("content-disposition".to_string(), d.to_string())).into_iter().collect(),
+            headers: disposition
+                .map(|d| ("content-disposition".to_string(), d.to_string()))
+                .into_iter()
+                .collect(),
             ..Response::default()
         };
         assert_eq!(file_name(&answer("http://h/a/b.tgz?x=1/2", None)), "b.tgz");
         assert_eq!(file_name(&answer("http://h/", None)), "index.html");
-        assert_eq!(file_name(&answer("http://h/x", Some("attachment; filename=\"../../etc/y\""))), "y");
+        assert_eq!(
+            file_name(&answer("http://h/x", Some("attachment; filename=\"../../etc/y\""))),
+            "y"
+        );
     }
 
     #[test]
     fn downloads_once() {
         let server = Server::start(&[
             ("/f.txt", "200 OK", "text"),
-            ("/sums", "200 OK", "982d9e3eb996f559e633f4d194def3761d909f5a3b647d1a851fead67c32c9d1  f.txt\n"),
+            (
+                "/sums",
+                "200 OK",
+                "982d9e3eb996f559e633f4d194def3761d909f5a3b647d1a851fead67c32c9d1  f.txt\n",
+            ),
         ]);
         let mut bench = Bench::new();
         let url = format!("{}/f.txt", server.url);
         let (outcome, changes) =
             bench.law(&MODULE, json!({"url": url, "dest": "/scratch", "checksum": format!("sha256:{}/sums", server.url)}));
         assert_eq!((bench.read("f.txt").as_deref(), changes.len()), (Some("text"), 1));
-        assert_eq!((returned(&outcome, "status_code"), returned(&outcome, "msg")), ("200".into(), "OK (4 bytes)".into()));
+        assert_eq!(
+            (returned(&outcome, "status_code"), returned(&outcome, "msg")),
+            ("200".into(), "OK (4 bytes)".into())
+        );
         bench.law(&MODULE, json!({"url": url, "dest": "/scratch/g", "mode": "0600"}));
         let wrong = json!({"url": url, "dest": "/scratch/h", "checksum": format!("sha1:{}", "0".repeat(40))});
         assert!(bench.failure(&MODULE, wrong).contains("did not match 0000"));
         assert!(bench.read("h").is_none());
-        assert!(bench.failure(&MODULE, json!({"url": format!("{}/no", server.url), "dest": "/scratch/h"})).contains("404"));
+        assert!(
+            bench
+                .failure(
+                    &MODULE,
+                    json!({"url": format!("{}/no", server.url), "dest": "/scratch/h"})
+                )
+                .contains("404")
+        );
         let refused = json!({"url": "http://127.0.0.1:1/x", "dest": "/scratch/h"});
         assert!(bench.failure(&MODULE, refused.clone()).starts_with("Request failed: "));
         let planned = bench.run(false, &MODULE, refused);
-        let content = planned.changes[0].fields.iter().find(|field| field.name == "content").map(|field| field.after.to_string());
-        assert_eq!((planned.result.is_ok(), content.as_deref()), (true, Some("(known after apply)")), "it may answer by then");
+        let content = planned.changes[0]
+            .fields
+            .iter()
+            .find(|field| field.name == "content")
+            .map(|field| field.after.to_string());
+        assert_eq!(
+            (planned.result.is_ok(), content.as_deref()),
+            (true, Some("(known after apply)")),
+            "it may answer by then"
+        );
         assert_eq!(returned(&outcome, "url"), url);
     }
 }

@@ -78,7 +78,8 @@ impl Server {
     }
     fn shown(&self) -> Value {
         Value::map(
-            [("status", &self.status), ("weight", &self.weight), ("scur", &self.sessions)].map(|(key, text)| (key, Value::str(text))),
+            [("status", &self.status), ("weight", &self.weight), ("scur", &self.sessions)]
+                .map(|(key, text)| (key, Value::str(text))),
         )
     }
 }
@@ -88,9 +89,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if servers.is_empty() {
         let name = format!("{}/{}", args.backend.as_deref().unwrap_or("*"), args.host);
         if args.fail_on_not_found {
-            return Err(host.premature(Failure::new(format!("The specified backend '{name}' was not found!"))));
+            return Err(host.premature(Failure::new(format!(
+                "The specified backend '{name}' was not found!"
+            ))));
         }
-        return Ok(Outcome::new().with("state_before", Value::Null).with("state_after", Value::Null));
+        return Ok(Outcome::new()
+            .with("state_before", Value::Null)
+            .with("state_after", Value::Null));
     }
     let before = Value::list(servers.iter().map(Server::shown));
     let (mut said, mut answers) = (Vec::new(), Vec::new());
@@ -100,14 +105,22 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         answers.extend(line.map(|(_, answer)| Value::from(answer)));
     }
     let after = Value::list(self::servers(args, host)?.iter().map(Server::shown));
-    Ok(Outcome::new().with("command", said).with("output", answers).with("state_before", before).with("state_after", after))
+    Ok(Outcome::new()
+        .with("command", said)
+        .with("output", answers)
+        .with("state_before", before)
+        .with("state_after", after))
 }
 
 /// Sends one command line to HAProxy's admin socket and returns the reply.
 fn send_command(args: &Args, line: &str, host: &mut Host) -> Result<String, ModuleError> {
     host.ask_socket(&args.socket, line, TIMEOUT).map_err(|why| {
-        let failure = Failure::new(format!("HAProxy does not answer on {}: {why}", args.socket.display()));
-        host.premature(failure.hint("does it run, and does its configuration have `stats socket … level admin`?"))
+        let failure =
+            Failure::new(format!("HAProxy does not answer on {}: {why}", args.socket.display()));
+        host.premature(
+            failure
+                .hint("does it run, and does its configuration have `stats socket … level admin`?"),
+        )
     })
 }
 
@@ -130,21 +143,39 @@ fn servers(args: &Args, host: &mut Host) -> Result<Vec<Server>, ModuleError> {
 /// Parses the CSV output of `show stat`, whose first line names the columns.
 fn parse(text: &str) -> Vec<Server> {
     let mut lines = text.lines();
-    let head: Vec<&str> = lines.next().unwrap_or_default().trim_start_matches("# ").split(',').collect();
+    let head: Vec<&str> =
+        lines.next().unwrap_or_default().trim_start_matches("# ").split(',').collect();
     let row = |line: &str| {
         let cells: Vec<&str> = line.split(',').collect();
-        let cell = |name: &str| head.iter().position(|known| *known == name).and_then(|at| cells.get(at)).map(|cell| (*cell).to_string());
+        let cell = |name: &str| {
+            head.iter()
+                .position(|known| *known == name)
+                .and_then(|at| cells.get(at))
+                .map(|cell| (*cell).to_string())
+        };
         let name = format!("{}/{}", cell("pxname")?, cell("svname")?);
-        Some(Server { name, status: cell("status")?, weight: cell("weight")?, sessions: cell("scur")? })
+        Some(Server {
+            name,
+            status: cell("status")?,
+            weight: cell("weight")?,
+            sessions: cell("scur")?,
+        })
     };
     lines.filter_map(row).collect()
 }
 
-/// Brings one server to the wanted state, checks and weight. Returns the command line and HAProxy's reply; `None` if nothing had to change.
-fn converge_server(args: &Args, server: &Server, host: &mut Host) -> Result<Option<(String, String)>, ModuleError> {
+/// Brings one server to the wanted state, checks and weight. Returns the command line and HAProxy's
+/// reply; `None` if nothing had to change.
+fn converge_server(
+    args: &Args,
+    server: &Server,
+    host: &mut Host,
+) -> Result<Option<(String, String)>, ModuleError> {
     let name = &server.name;
     let weight = match &args.weight {
-        Some(given) => Some(absolute_weight(given, &send_command(args, &format!("get weight {name}"), host)?)?),
+        Some(given) => {
+            Some(absolute_weight(given, &send_command(args, &format!("get weight {name}"), host)?)?)
+        }
         None => None,
     };
     let turns = server.state() != args.state;
@@ -159,7 +190,11 @@ fn converge_server(args: &Args, server: &Server, host: &mut Host) -> Result<Opti
     }
     for check in checks.iter().filter(|_| !turns) {
         let word = |on: bool| if on { "enabled" } else { "disabled" };
-        change = change.field(&format!("{check} checks"), word(args.state != State::Enabled), word(args.state == State::Enabled));
+        change = change.field(
+            &format!("{check} checks"),
+            word(args.state != State::Enabled),
+            word(args.state == State::Enabled),
+        );
     }
     if let Some(weight) = weighs {
         change = change.field("weight", server.weight.as_str(), weight.as_str());
@@ -170,7 +205,10 @@ fn converge_server(args: &Args, server: &Server, host: &mut Host) -> Result<Opti
         State::Disabled => "MAINT",
         State::Drain => "DRAIN",
     };
-    let becomes = Value::map([("status", Value::str(status)), ("weight", Value::str(weight.as_ref().unwrap_or(&server.weight)))]);
+    let becomes = Value::map([
+        ("status", Value::str(status)),
+        ("weight", Value::str(weight.as_ref().unwrap_or(&server.weight))),
+    ]);
     let line = line(args, name, turns, &checks, weighs.map(String::as_str));
     let mut answer = String::new();
     host.make_so(change, becomes, |host| {
@@ -179,13 +217,18 @@ fn converge_server(args: &Args, server: &Server, host: &mut Host) -> Result<Opti
             wait(args, name, host, "still has sessions", |server| server.sessions == "0")?;
         }
         answer = send_command(args, &line, host)?.trim().to_string();
-        let settled = |server: &Server| server.state() == args.state && !server.status.starts_with("DOWN");
+        let settled =
+            |server: &Server| server.state() == args.state && !server.status.starts_with("DOWN");
         if args.wait || args.drain {
             return wait(args, name, host, "is not in its new state", settled);
         }
         match servers(args, host)?.iter().find(|now| now.name == *name) {
             Some(now) if now.state() == args.state => Ok(()),
-            _ => Err(Failure::new(format!("{name} did not become {}: HAProxy answers: {answer}", args.state.word())).into()),
+            _ => Err(Failure::new(format!(
+                "{name} did not become {}: HAProxy answers: {answer}",
+                args.state.word()
+            ))
+            .into()),
         }
     })?;
     Ok(Some((line, answer)))
@@ -194,12 +237,21 @@ fn converge_server(args: &Args, server: &Server, host: &mut Host) -> Result<Opti
 /// Returns which of the requested checks, `agent` and `health`, must be toggled: all if the
 /// server's state changes (`turns`), otherwise those that disagree with its state. Empty for
 /// `drain`.
-fn checks(args: &Args, name: &str, turns: bool, host: &mut Host) -> Result<Vec<&'static str>, ModuleError> {
-    let mut checks = vec![("agent", "srv_agent_state", args.agent), ("health", "srv_check_state", args.health)];
+fn checks(
+    args: &Args,
+    name: &str,
+    turns: bool,
+    host: &mut Host,
+) -> Result<Vec<&'static str>, ModuleError> {
+    let mut checks =
+        vec![("agent", "srv_agent_state", args.agent), ("health", "srv_check_state", args.health)];
     checks.retain(|(_, _, asked)| *asked && args.state != State::Drain);
     if !turns && !checks.is_empty() {
         let table = send_command(args, "show servers state", host)?;
-        checks.retain(|(_, column, _)| is_check_enabled(&table, name, column).is_some_and(|on| on != (args.state == State::Enabled)));
+        checks.retain(|(_, column, _)| {
+            is_check_enabled(&table, name, column)
+                .is_some_and(|on| on != (args.state == State::Enabled))
+        });
     }
     Ok(checks.into_iter().map(|(word, ..)| word).collect())
 }
@@ -207,20 +259,25 @@ fn checks(args: &Args, name: &str, turns: bool, host: &mut Host) -> Result<Vec<&
 /// Returns whether a server's check is enabled, from the output of `show servers state`. Returns
 /// `None` if the check is not configured.
 fn is_check_enabled(table: &str, name: &str, column: &str) -> Option<bool> {
-    let head: Vec<&str> = table.lines().find_map(|line| line.strip_prefix("# "))?.split_whitespace().collect();
+    let head: Vec<&str> =
+        table.lines().find_map(|line| line.strip_prefix("# "))?.split_whitespace().collect();
     let at = |column: &str| head.iter().position(|known| *known == column);
     let (backend, server, state) = (at("be_name")?, at("srv_name")?, at(column)?);
     let mut rows = table.lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
-    let row = rows.find(|row| name.split_once('/') == row.get(backend).copied().zip(row.get(server).copied()))?;
+    let row = rows.find(|row| {
+        name.split_once('/') == row.get(backend).copied().zip(row.get(server).copied())
+    })?;
     // HAProxy's flags CHK_ST_CONFIGURED and CHK_ST_ENABLED.
     let flags: u32 = row.get(state)?.parse().ok()?;
     (flags & 2 != 0).then_some(flags & 4 != 0)
 }
 
-/// Builds the `;`-separated socket commands that switch a server's checks, its state if `turns` is true, and its weight.
+/// Builds the `;`-separated socket commands that switch a server's checks, its state if `turns` is
+/// true, and its weight.
 fn line(args: &Args, name: &str, turns: bool, checks: &[&str], weight: Option<&str>) -> String {
     let verb = if args.state == State::Enabled { "enable" } else { "disable" };
-    let mut words: Vec<String> = checks.iter().map(|check| format!("{verb} {check} {name}")).collect();
+    let mut words: Vec<String> =
+        checks.iter().map(|check| format!("{verb} {check} {name}")).collect();
     if turns && args.state == State::Drain {
         words.push(format!("set server {name} state drain"));
     } else if turns {
@@ -232,22 +289,42 @@ fn line(args: &Args, name: &str, turns: bool, checks: &[&str], weight: Option<&s
     words.join("; ")
 }
 
-/// Polls until `good` holds for the server, for `wait_retries` times `wait_interval`; then fails with the message `otherwise`.
-fn wait(args: &Args, name: &str, host: &mut Host, otherwise: &str, good: impl Fn(&Server) -> bool) -> Result<(), ModuleError> {
+/// Polls until `good` holds for the server, for `wait_retries` times `wait_interval`; then fails
+/// with the message `otherwise`.
+fn wait(
+    args: &Args,
+    name: &str,
+    host: &mut Host,
+    otherwise: &str,
+    good: impl Fn(&Server) -> bool,
+) -> Result<(), ModuleError> {
     let interval = Duration::from_secs(args.wait_interval);
-    let patience = Patience { delay: Duration::ZERO, timeout: interval * u32::try_from(args.wait_retries).unwrap_or(u32::MAX), interval };
-    let found = host.wait_until(patience, name, |host| Ok(servers(args, host)?.into_iter().find(|now| now.name == name && good(now))))?;
-    found.map(drop).ok_or_else(|| ModuleError::failed(format!("{name} {otherwise} after {} looks", args.wait_retries)))
+    let patience = Patience {
+        delay: Duration::ZERO,
+        timeout: interval * u32::try_from(args.wait_retries).unwrap_or(u32::MAX),
+        interval,
+    };
+    let found = host.wait_until(patience, name, |host| {
+        Ok(servers(args, host)?.into_iter().find(|now| now.name == name && good(now)))
+    })?;
+    found.map(drop).ok_or_else(|| {
+        ModuleError::failed(format!("{name} {otherwise} after {} looks", args.wait_retries))
+    })
 }
 
-/// Converts a weight given as a percentage into a number, by the initial weight in HAProxy's reply `known`, such as `5 (initial 10)`. A
-/// plain number is returned as it is.
+/// Converts a weight given as a percentage into a number, by the initial weight in HAProxy's reply
+/// `known`, such as `5 (initial 10)`. A plain number is returned as it is.
 fn absolute_weight(given: &str, known: &str) -> Result<String, ModuleError> {
     let Some(share) = given.strip_suffix('%') else { return Ok(given.to_string()) };
-    let initial = known.split_once("(initial ").and_then(|(_, rest)| rest.trim().trim_end_matches(')').parse::<u64>().ok());
+    let initial = known
+        .split_once("(initial ")
+        .and_then(|(_, rest)| rest.trim().trim_end_matches(')').parse::<u64>().ok());
     match (share.trim().parse::<u64>(), initial) {
         (Ok(share), Some(initial)) if share <= 100 => Ok((initial * share / 100).to_string()),
-        (Ok(_), None) => Err(ModuleError::failed(format!("HAProxy does not tell the weight of the server: {}", known.trim()))),
+        (Ok(_), None) => Err(ModuleError::failed(format!(
+            "HAProxy does not tell the weight of the server: {}",
+            known.trim()
+        ))),
         _ => Err(ModuleError::failed(format!("weight: `{given}` is no share from 0% to 100%"))),
     }
 }
@@ -261,7 +338,12 @@ mod tests {
         let text = "# pxname,svname,scur,status,weight,\nwww,web1,3,MAINT (via a/b),10,\nwww,BACKEND,0,UP,10,\n\n";
         let servers = parse(text);
         assert_eq!(
-            (servers.len(), servers[0].name.as_str(), servers[0].state(), servers[0].sessions.as_str()),
+            (
+                servers.len(),
+                servers[0].name.as_str(),
+                servers[0].state(),
+                servers[0].sessions.as_str()
+            ),
             (2, "www/web1", State::Disabled, "3")
         );
     }
@@ -270,14 +352,26 @@ mod tests {
     fn states_tell_which_checks_are_on() {
         let table = "1\n# be_id be_name srv_id srv_name srv_check_state srv_agent_state\n3 www 1 web1 6 18\n3 www 2 web2 0 0\n";
         let of = |name: &str, column: &str| is_check_enabled(table, name, column);
-        assert_eq!((of("www/web1", "srv_check_state"), of("www/web1", "srv_agent_state")), (Some(true), Some(false)));
-        assert_eq!((of("www/web2", "srv_check_state"), of("www/web3", "srv_check_state")), (None, None));
+        assert_eq!(
+            (of("www/web1", "srv_check_state"), of("www/web1", "srv_agent_state")),
+            (Some(true), Some(false))
+        );
+        assert_eq!(
+            (of("www/web2", "srv_check_state"), of("www/web3", "srv_check_state")),
+            (None, None)
+        );
     }
 
     #[test]
     fn shares_of_weights_are_numbers() {
         let known = "10 (initial 10)\n\n";
-        assert_eq!((absolute_weight("50%", known).unwrap(), absolute_weight("7", known).unwrap()), ("5".into(), "7".into()));
-        assert!(absolute_weight("500%", known).is_err() && absolute_weight("50%", "No such server.").is_err());
+        assert_eq!(
+            (absolute_weight("50%", known).unwrap(), absolute_weight("7", known).unwrap()),
+            ("5".into(), "7".into())
+        );
+        assert!(
+            absolute_weight("500%", known).is_err()
+                && absolute_weight("50%", "No such server.").is_err()
+        );
     }
 }

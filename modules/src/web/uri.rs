@@ -105,12 +105,16 @@ crate::module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let began = Instant::now();
-    for (path, skip_if, word) in [(&args.creates, true, "exists"), (&args.removes, false, "does not exist")] {
+    for (path, skip_if, word) in
+        [(&args.creates, true, "exists"), (&args.removes, false, "does not exist")]
+    {
         if let Some(path) = path
             && host.files().stat_followed(path)?.is_some() == skip_if
         {
             let said = format!("skipped, since '{}' {word}", path.display());
-            let mut outcome = Outcome::new().with("stdout_lines", Value::list([Value::str(&said)])).with("stdout", said);
+            let mut outcome = Outcome::new()
+                .with("stdout_lines", Value::list([Value::str(&said)]))
+                .with("stdout", said);
             outcome.skipped = true;
             return Ok(outcome);
         }
@@ -119,7 +123,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let answer = match host.fetch(&asked) {
         Err(ModuleError::Failed(failure)) if args.status_code.contains(&-1) => {
             let outcome = Outcome { returns: failure.returns, ..Outcome::new() };
-            return Ok(outcome.with("msg", failure.message).with("url", without_password(&args.url)).with("redirected", false));
+            return Ok(outcome
+                .with("msg", failure.message)
+                .with("url", without_password(&args.url))
+                .with("redirected", false));
         }
         answer => answer.map_err(|halt| connection_failure(halt, args))?,
     };
@@ -127,13 +134,26 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let status = i64::from(answer.status.unwrap_or(200));
     if !args.status_code.contains(&status) {
         let wanted: Vec<String> = args.status_code.iter().map(ToString::to_string).collect();
-        let message = format!("Status code was {status} and not [{}]: HTTP Error {status}: {}", wanted.join(", "), answer.reason);
-        return Err(host.premature(Failure { returns: outcome.returns, ..Failure::new(message) }.hint(address(args))));
+        let message = format!(
+            "Status code was {status} and not [{}]: HTTP Error {status}: {}",
+            wanted.join(", "),
+            answer.reason
+        );
+        return Err(host.premature(
+            Failure { returns: outcome.returns, ..Failure::new(message) }.hint(address(args)),
+        ));
     }
     let outcome = match status {
-        ..300 => outcome.with("msg", format!("OK ({} bytes)", answer.header("content-length").unwrap_or_else(|| "unknown".into()))),
+        ..300 => outcome.with(
+            "msg",
+            format!(
+                "OK ({} bytes)",
+                answer.header("content-length").unwrap_or_else(|| "unknown".into())
+            ),
+        ),
         _ => {
-            let body = (!args.return_content).then(|| String::from_utf8_lossy(&answer.body).into_owned());
+            let body =
+                (!args.return_content).then(|| String::from_utf8_lossy(&answer.body).into_owned());
             let outcome = outcome.with("msg", format!("HTTP Error {status}: {}", answer.reason));
             if let Some(body) = body { outcome.with("body", body) } else { outcome }
         }
@@ -147,14 +167,17 @@ fn address(args: &Args) -> String {
     format!("the address was {}", without_password(&args.url))
 }
 
-/// Rewrites a connection failure as Ansible's "Status code was -1", adding `url` and `redirected` to its result.
+/// Rewrites a connection failure as Ansible's "Status code was -1", adding `url` and `redirected`
+/// to its result.
 fn connection_failure(halt: ModuleError, args: &Args) -> ModuleError {
     match halt {
         ModuleError::Failed(mut failure) => {
             let wanted: Vec<String> = args.status_code.iter().map(ToString::to_string).collect();
-            failure.message = format!("Status code was -1 and not [{}]: {}", wanted.join(", "), failure.message);
+            failure.message =
+                format!("Status code was -1 and not [{}]: {}", wanted.join(", "), failure.message);
             let failure = if args.return_content { failure.with("content", "") } else { *failure };
-            let failure = if failure.hint.is_some() { failure } else { failure.hint(address(args)) };
+            let failure =
+                if failure.hint.is_some() { failure } else { failure.hint(address(args)) };
             failure.with("url", without_password(&args.url)).with("redirected", false).into()
         }
         unknown => unknown,
@@ -162,20 +185,26 @@ fn connection_failure(halt: ModuleError, args: &Args) -> ModuleError {
 }
 
 fn request(args: &Args, host: &mut Host) -> Result<Request, ModuleError> {
-    let mut headers: Vec<(String, String)> = args.headers.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
+    let mut headers: Vec<(String, String)> =
+        args.headers.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
     let typed = headers.iter().any(|(name, _)| name.eq_ignore_ascii_case("content-type"));
     let (body, kind) = match (&args.blob, &args.src) {
         (Some(blob), _) => (Some(host.content(blob)?.into_vec()), None),
         (None, Some(path)) => {
-            let bytes =
-                host.files().read(path)?.ok_or_else(|| ModuleError::failed(format!("Unable to open source file {}", path.display())))?;
+            let bytes = host.files().read(path)?.ok_or_else(|| {
+                ModuleError::failed(format!("Unable to open source file {}", path.display()))
+            })?;
             (Some(bytes), None)
         }
         (None, None) => body(args, host)?,
     };
     let kind = kind.or_else(|| match args.body_format {
-        BodyFormat::Json if args.src.is_some() || args.blob.is_some() => Some("application/json".into()),
-        _ if args.src.is_some() || args.blob.is_some() => Some("application/x-www-form-urlencoded".into()),
+        BodyFormat::Json if args.src.is_some() || args.blob.is_some() => {
+            Some("application/json".into())
+        }
+        _ if args.src.is_some() || args.blob.is_some() => {
+            Some("application/x-www-form-urlencoded".into())
+        }
         _ => None,
     });
     if let Some(kind) = kind.filter(|_| !typed) {
@@ -184,7 +213,8 @@ fn request(args: &Args, host: &mut Host) -> Result<Request, ModuleError> {
     if args.force {
         headers.push(("Cache-Control".into(), "no-cache".into()));
     } else if let Some(dest) = &args.dest
-        && let Some(stat) = host.files().stat_followed(dest)?.filter(|stat| stat.kind == FileKind::File)
+        && let Some(stat) =
+            host.files().stat_followed(dest)?.filter(|stat| stat.kind == FileKind::File)
     {
         headers.push(("If-Modified-Since".into(), http_date(stat.times.1)));
     }
@@ -205,10 +235,16 @@ fn request(args: &Args, host: &mut Host) -> Result<Request, ModuleError> {
         validate_certs: args.validate_certs,
         use_proxy: args.use_proxy,
         redirects,
-        login: args.url_username.clone().map(|user| (user, args.url_password.clone().unwrap_or_default())),
+        login: args
+            .url_username
+            .clone()
+            .map(|user| (user, args.url_password.clone().unwrap_or_default())),
         eager_login: args.force_basic_auth,
         ca_path: args.ca_path.clone(),
-        client_certificate: args.client_cert.clone().map(|certificate| (certificate, args.client_key.clone())),
+        client_certificate: args
+            .client_cert
+            .clone()
+            .map(|certificate| (certificate, args.client_key.clone())),
         agent: args.http_agent.clone(),
         decompress: args.decompress,
         unredirected: args.unredirected_headers.clone(),
@@ -226,21 +262,30 @@ fn body(args: &Args, host: &mut Host) -> Result<Body, ModuleError> {
         return Ok((None, None));
     };
     Ok(match (args.body_format, body.reveal()) {
-        (BodyFormat::Json, Value::Str(text)) => (Some(text.as_bytes().to_vec()), Some("application/json".into())),
-        (BodyFormat::Json, body) => (Some(body.revealed().to_json().to_string().into_bytes()), Some("application/json".into())),
+        (BodyFormat::Json, Value::Str(text)) => {
+            (Some(text.as_bytes().to_vec()), Some("application/json".into()))
+        }
+        (BodyFormat::Json, body) => (
+            Some(body.revealed().to_json().to_string().into_bytes()),
+            Some("application/json".into()),
+        ),
         (BodyFormat::FormUrlencoded, Value::Str(text)) => {
             (Some(text.as_bytes().to_vec()), Some("application/x-www-form-urlencoded".into()))
         }
-        (BodyFormat::FormUrlencoded, body) => (Some(form(body)?.into_bytes()), Some("application/x-www-form-urlencoded".into())),
-        (BodyFormat::FormMultipart, body) => multipart(body, host)?,
-        (BodyFormat::Raw, body @ (Value::Map(_) | Value::List(_))) => {
-            (Some(body.revealed().to_json().to_string().into_bytes()), Some("application/json".into()))
+        (BodyFormat::FormUrlencoded, body) => {
+            (Some(form(body)?.into_bytes()), Some("application/x-www-form-urlencoded".into()))
         }
+        (BodyFormat::FormMultipart, body) => multipart(body, host)?,
+        (BodyFormat::Raw, body @ (Value::Map(_) | Value::List(_))) => (
+            Some(body.revealed().to_json().to_string().into_bytes()),
+            Some("application/json".into()),
+        ),
         (BodyFormat::Raw, body) => (Some(byte_text::restored(&body.to_string())), None),
     })
 }
 
-/// Encodes a dictionary or a list of pairs as `application/x-www-form-urlencoded`; a list value repeats its name.
+/// Encodes a dictionary or a list of pairs as `application/x-www-form-urlencoded`; a list value
+/// repeats its name.
 fn form(body: &Value) -> Result<String, ModuleError> {
     let refused = || {
         let told = "failed to parse body as form_urlencoded: too many values to unpack";
@@ -251,7 +296,9 @@ fn form(body: &Value) -> Result<String, ModuleError> {
         Value::Map(map) => pairs.extend(map.iter().map(|(k, v)| (k.to_string(), v.clone()))),
         Value::List(list) => {
             for item in list.iter() {
-                let [name, value] = item.as_list().ok_or_else(refused)? else { return Err(refused()) };
+                let [name, value] = item.as_list().ok_or_else(refused)? else {
+                    return Err(refused());
+                };
                 pairs.push((name.to_string(), value.clone()));
             }
         }
@@ -261,47 +308,66 @@ fn form(body: &Value) -> Result<String, ModuleError> {
         Value::List(values) => values.iter().map(|v| (name, v.to_string())).collect(),
         value => vec![(name, value.to_string())],
     });
-    Ok(flat.map(|(name, value)| format!("{}={}", form_encode(name), form_encode(&value))).collect::<Vec<_>>().join("&"))
+    Ok(flat
+        .map(|(name, value)| format!("{}={}", form_encode(name), form_encode(&value)))
+        .collect::<Vec<_>>()
+        .join("&"))
 }
 
-/// Percent-encodes text for a form: a space becomes `+`, and all but letters, digits and `_.-~` becomes `%XX`.
+/// Percent-encodes text for a form: a space becomes `+`, and all but letters, digits and `_.-~`
+/// becomes `%XX`.
 fn form_encode(text: &str) -> String {
     let quote = |byte: u8| match byte {
         b' ' => "+".to_string(),
-        b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'_' | b'.' | b'-' | b'~' => char::from(byte).to_string(),
+        b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'_' | b'.' | b'-' | b'~' => {
+            char::from(byte).to_string()
+        }
         byte => format!("%{byte:02X}"),
     };
     text.bytes().map(quote).collect()
 }
 
 fn multipart(body: &Value, host: &mut Host) -> Result<Body, ModuleError> {
-    let map = body.as_map().ok_or_else(|| ModuleError::failed("the `body` of form-multipart must be a dictionary"))?;
+    let map = body
+        .as_map()
+        .ok_or_else(|| ModuleError::failed("the `body` of form-multipart must be a dictionary"))?;
     // Derive the boundary from the content, so that identical requests are byte-for-byte equal.
     let digest = digest::hex("sha256", body.to_string().as_bytes()).unwrap_or_default();
     let boundary = format!("{:=<15}{}", "", &digest[..24]);
     let mut out = Vec::new();
     for (name, part) in map {
-        let text = |key: &str| part.get(key).filter(|value| !matches!(value, Value::Null)).map(ToString::to_string);
+        let text = |key: &str| {
+            part.get(key).filter(|value| !matches!(value, Value::Null)).map(ToString::to_string)
+        };
         let clean = |text: &str| text.replace(['"', '\r', '\n'], "_");
-        let mut head = format!("Content-Type: {}\r\n", clean(&text("mime_type").unwrap_or_else(|| "text/plain".to_string())));
+        let mut head = format!(
+            "Content-Type: {}\r\n",
+            clean(&text("mime_type").unwrap_or_else(|| "text/plain".to_string()))
+        );
         head += &format!("Content-Disposition: form-data; name=\"{}\"", clean(&name.to_string()));
         let content = match part.reveal() {
             Value::Str(plain) => byte_text::restored(plain),
             Value::Map(_) => {
                 let path = text("filename");
                 if let Some(path) = &path {
-                    head += &format!("; filename=\"{}\"", clean(path.rsplit('/').next().unwrap_or_default()));
+                    head += &format!(
+                        "; filename=\"{}\"",
+                        clean(path.rsplit('/').next().unwrap_or_default())
+                    );
                 }
                 match (text("content"), path) {
                     (Some(content), _) => byte_text::restored(&content),
                     (None, Some(path)) => {
                         let file = file_of(part, &path, host)?;
-                        let (encoding, file) = encode_part(file, text("multipart_encoding").as_deref());
+                        let (encoding, file) =
+                            encode_part(file, text("multipart_encoding").as_deref());
                         head += &format!("\r\nContent-Transfer-Encoding: {encoding}");
                         file
                     }
                     (None, None) => {
-                        return Err(ModuleError::failed(format!("the part {name} of the form has neither `content` nor `filename`")));
+                        return Err(ModuleError::failed(format!(
+                            "the part {name} of the form has neither `content` nor `filename`"
+                        )));
                     }
                 }
             }
@@ -324,12 +390,15 @@ fn multipart(body: &Value, host: &mut Host) -> Result<Body, ModuleError> {
 fn file_of(part: &Value, path: &str, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
     match part.get("_blob").map(ToString::to_string) {
         Some(blob) => host.content(&blob).map(LargeContent::into_vec),
-        None => host.files().read(path.as_ref())?.ok_or_else(|| ModuleError::failed(format!("{path} does not exist"))),
+        None => host
+            .files()
+            .read(path.as_ref())?
+            .ok_or_else(|| ModuleError::failed(format!("{path} does not exist"))),
     }
 }
 
-/// Encodes a file for a multipart body: Base64, or for `7or8bit` with CR LF line endings. Returns the `Content-Transfer-Encoding` and the
-/// bytes.
+/// Encodes a file for a multipart body: Base64, or for `7or8bit` with CR LF line endings. Returns
+/// the `Content-Transfer-Encoding` and the bytes.
 fn encode_part(file: Vec<u8>, how: Option<&str>) -> (&'static str, Vec<u8>) {
     if how == Some("7or8bit") {
         let name = if file.is_ascii() { "7bit" } else { "8bit" };
@@ -345,8 +414,8 @@ fn encode_part(file: Vec<u8>, how: Option<&str>) -> (&'static str, Vec<u8>) {
     ("base64", base64::engine::general_purpose::STANDARD.encode(file).into_bytes())
 }
 
-/// Builds the result that every response gives, successful or not: headers, status, URL, cookies, parsed `json` and, if asked for,
-/// `content`.
+/// Builds the result that every response gives, successful or not: headers, status, URL, cookies,
+/// parsed `json` and, if asked for, `content`.
 fn response_outcome(args: &Args, answer: &Response, began: Instant) -> Outcome {
     let mut outcome = Outcome::new();
     for (name, _) in &answer.headers {
@@ -364,7 +433,8 @@ fn response_outcome(args: &Args, answer: &Response, began: Instant) -> Outcome {
     if args.return_content {
         outcome = outcome.with("content", byte_text::lossless(&answer.body));
     }
-    let redirected = answer.url.trim_end_matches('/') != without_password(&args.url).trim_end_matches('/');
+    let redirected =
+        answer.url.trim_end_matches('/') != without_password(&args.url).trim_end_matches('/');
     let jar = cookies(answer);
     let jar_text: Vec<String> = jar.iter().map(|(name, value)| format!("{name}={value}")).collect();
     outcome
@@ -378,25 +448,40 @@ fn response_outcome(args: &Args, answer: &Response, began: Instant) -> Outcome {
 
 fn cookies(answer: &Response) -> Vec<(String, String)> {
     let set = answer.headers.iter().filter(|(name, _)| name == "set-cookie");
-    let pair = |value: &str| value.split(';').next()?.split_once('=').map(|(n, v)| (n.trim().to_string(), v.trim().to_string()));
+    let pair = |value: &str| {
+        value
+            .split(';')
+            .next()?
+            .split_once('=')
+            .map(|(n, v)| (n.trim().to_string(), v.trim().to_string()))
+    };
     set.filter_map(|(_, value)| pair(value)).collect()
 }
 
-/// Saves the response body to `dest` and adds the file's details to the result. Does nothing without `dest` or on status 304.
-fn save_to_dest(args: &Args, host: &mut Host, answer: Response, outcome: Outcome) -> Result<Outcome, ModuleError> {
+/// Saves the response body to `dest` and adds the file's details to the result. Does nothing
+/// without `dest` or on status 304.
+fn save_to_dest(
+    args: &Args,
+    host: &mut Host,
+    answer: Response,
+    outcome: Outcome,
+) -> Result<Outcome, ModuleError> {
     let Some(dest) = args.dest.as_ref().filter(|_| answer.status != Some(304)) else {
         return Ok(outcome);
     };
-    let into = host.files().stat_followed(dest)?.is_some_and(|stat| stat.kind == FileKind::Directory);
+    let into =
+        host.files().stat_followed(dest)?.is_some_and(|stat| stat.kind == FileKind::Directory);
     let path = if into { dest.join(file_name(&answer)) } else { dest.clone() };
     if let Some(folder) = path.parent().filter(|folder| !folder.as_os_str().is_empty())
         && host.files().stat_followed(folder)?.is_none()
     {
-        let failure = Failure::new(format!("Could not replace file: {} does not exist", folder.display()));
+        let failure =
+            Failure::new(format!("Could not replace file: {} does not exist", folder.display()));
         return Err(failure.hint("make the directory with `file: state=directory` before").into());
     }
     // As with `get_url`, a symlink is replaced unless its target has the same content.
-    let follow = host.files().stat_followed(&path)?.is_some() && host.files().digest(&path, "sha1")? == digest::hex("sha1", &answer.body);
+    let follow = host.files().stat_followed(&path)?.is_some()
+        && host.files().digest(&path, "sha1")? == digest::hex("sha1", &answer.body);
     host.edit(&path, Content::of(answer.body), Desired { follow, ..args.desired() }, false, None)?;
     host.describe(&path, outcome.with("path", path.display().to_string()))
 }
@@ -419,34 +504,54 @@ mod tests {
         let (outcome, changes) = bench.law(&MODULE, json!({"url": url, "return_content": true}));
         assert!(changes.is_empty());
         assert_eq!(returned(&outcome, "json"), "{'a': [1, 2.5]}");
-        assert_eq!((returned(&outcome, "x_my"), returned(&outcome, "status")), ("1".into(), "200".into()));
-        assert_eq!((returned(&outcome, "cookies"), returned(&outcome, "redirected")), ("{'a': 'b'}".into(), "False".into()));
+        assert_eq!(
+            (returned(&outcome, "x_my"), returned(&outcome, "status")),
+            ("1".into(), "200".into())
+        );
+        assert_eq!(
+            (returned(&outcome, "cookies"), returned(&outcome, "redirected")),
+            ("{'a': 'b'}".into(), "False".into())
+        );
         let odd = Server::start(&[("/tea", "418 Short AND stout", "")]);
         let failed = bench.failure(&MODULE, json!({"url": format!("{}/tea", odd.url)}));
         assert!(failed.contains("HTTP Error 418: Short AND stout"), "{failed}");
-        let (outcome, _) = bench.law(&MODULE, json!({"url": url, "dest": "/scratch/j", "mode": "0600"}));
+        let (outcome, _) =
+            bench.law(&MODULE, json!({"url": url, "dest": "/scratch/j", "mode": "0600"}));
         assert!(returned(&outcome, "path").ends_with("/j"));
-        assert!(bench.failure(&MODULE, json!({"url": format!("{}/no", server.url)})).starts_with("Status code was 404 and not [200]"));
-        bench.apply(&MODULE, json!({"url": format!("{}/no", server.url), "status_code": "200,404"}));
+        assert!(
+            bench
+                .failure(&MODULE, json!({"url": format!("{}/no", server.url)}))
+                .starts_with("Status code was 404 and not [200]")
+        );
+        bench
+            .apply(&MODULE, json!({"url": format!("{}/no", server.url), "status_code": "200,404"}));
     }
 
     #[test]
     fn only_apply_sends_what_may_change() {
         let server = Server::start(&[("/p", "201 Created", "")]);
         let mut bench = Bench::new();
-        let args =
-            json!({"url": format!("{}/p", server.url), "method": "post", "body": {"a": 1}, "body_format": "json", "status_code": [201]});
-        assert!(matches!(bench.run(false, &MODULE, args.clone()).result, Err(ModuleError::Unknown(_))));
+        let args = json!({"url": format!("{}/p", server.url), "method": "post", "body": {"a": 1}, "body_format": "json", "status_code": [201]});
+        assert!(matches!(
+            bench.run(false, &MODULE, args.clone()).result,
+            Err(ModuleError::Unknown(_))
+        ));
         assert_eq!(server.seen().len(), 0);
         let (_, changes) = bench.apply(&MODULE, args);
         assert_eq!(changes, []);
         let seen = server.seen();
-        assert!(seen[0].contains("application/json") && seen[0].ends_with(r#"{"a":1}"#), "{seen:?}");
+        assert!(
+            seen[0].contains("application/json") && seen[0].ends_with(r#"{"a":1}"#),
+            "{seen:?}"
+        );
     }
 
     #[test]
     fn writes_forms() {
-        let value = Value::map([("a", Value::Int(1)), ("b", Value::list([Value::str("x"), Value::str("y z&")]))]);
+        let value = Value::map([
+            ("a", Value::Int(1)),
+            ("b", Value::list([Value::str("x"), Value::str("y z&")])),
+        ]);
         assert_eq!(form(&value).unwrap(), "a=1&b=x&b=y+z%26");
     }
 
@@ -460,20 +565,28 @@ mod tests {
             server.seen().pop().unwrap()
         };
         let text = send(json!({"f": {"content": "hi", "filename": "d/x.txt"}, "t": "plain"}));
-        assert!(text.contains("multipart/form-data; boundary=") && text.contains("name=\"t\"\r\n\r\nplain\r\n"), "{text}");
+        assert!(
+            text.contains("multipart/form-data; boundary=")
+                && text.contains("name=\"t\"\r\n\r\nplain\r\n"),
+            "{text}"
+        );
         assert!(text.contains("form-data; name=\"f\"; filename=\"x.txt\"\r\n\r\nhi\r\n"), "{text}");
-        let text =
-            send(json!({"f": {"filename": "x", "_blob": blob}, "g": {"filename": "x", "_blob": blob, "multipart_encoding": "7or8bit"}}));
+        let text = send(
+            json!({"f": {"filename": "x", "_blob": blob}, "g": {"filename": "x", "_blob": blob, "multipart_encoding": "7or8bit"}}),
+        );
         assert!(text.contains("Content-Transfer-Encoding: base64\r\n\r\nYQpiCg==\r\n"), "{text}");
         assert!(text.contains("Content-Transfer-Encoding: 7bit\r\n\r\na\r\nb\r\n\r\n"), "{text}");
         let wrong = json!({"url": address, "method": "POST", "body": {"n": 1}, "body_format": "form-multipart"});
-        assert!(bench.failure(&MODULE, wrong).starts_with("failed to parse body as form-multipart: value must be a string, or mapping"));
+        assert!(bench.failure(&MODULE, wrong).starts_with(
+            "failed to parse body as form-multipart: value must be a string, or mapping"
+        ));
     }
 
     #[test]
     fn skips_by_files() {
         let mut bench = Bench::new();
-        let (outcome, _) = bench.law(&MODULE, json!({"url": "http://127.0.0.1:1/", "creates": "/scratch"}));
+        let (outcome, _) =
+            bench.law(&MODULE, json!({"url": "http://127.0.0.1:1/", "creates": "/scratch"}));
         assert!(outcome.skipped && returned(&outcome, "stdout").ends_with("exists"));
         bench.law(&MODULE, json!({"url": "http://127.0.0.1:1/", "removes": "/scratch/no"}));
     }

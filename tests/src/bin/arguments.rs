@@ -32,12 +32,22 @@ fn main() -> ExitCode {
 fn run(cli: &Cli) -> Result<bool, Failure> {
     let output = Command::new(built("engine")).args(["modules", "--json"]).output()?;
     let own: Vec<Value> = serde_json::from_slice(&output.stdout)?;
-    let asked = |m: &&Value| cli.modules.is_empty() || cli.modules.iter().any(|name| m["name"] == name.as_str());
-    let own: Vec<&Value> = own.iter().filter(|m| m["collection"] != "engine").filter(asked).collect();
-    let names: Vec<String> = own.iter().map(|m| format!("{}.{}", text(&m["collection"]), text(&m["name"]))).collect();
-    let output = Command::new(&cli.ansible_doc).args(["-t", "module", "-j"]).args(&names).output()?;
-    let documented: Map<String, Value> = serde_json::from_slice(&output.stdout)
-        .map_err(|e| format!("{} answers no JSON ({e}): {}", cli.ansible_doc.display(), String::from_utf8_lossy(&output.stderr)))?;
+    let asked = |m: &&Value| {
+        cli.modules.is_empty() || cli.modules.iter().any(|name| m["name"] == name.as_str())
+    };
+    let own: Vec<&Value> =
+        own.iter().filter(|m| m["collection"] != "engine").filter(asked).collect();
+    let names: Vec<String> =
+        own.iter().map(|m| format!("{}.{}", text(&m["collection"]), text(&m["name"]))).collect();
+    let output =
+        Command::new(&cli.ansible_doc).args(["-t", "module", "-j"]).args(&names).output()?;
+    let documented: Map<String, Value> = serde_json::from_slice(&output.stdout).map_err(|e| {
+        format!(
+            "{} answers no JSON ({e}): {}",
+            cli.ansible_doc.display(),
+            String::from_utf8_lossy(&output.stderr)
+        )
+    })?;
     let file = repository().join("tests/arguments.yaml");
     let meant: Differences = serde_yaml::from_str(&std::fs::read_to_string(&file)?)?;
 
@@ -49,9 +59,17 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
             None => undocumented += 1,
         }
     }
-    let meant = meant.keys().map(|line| Ok((line, pattern(line)?))).collect::<Result<Vec<_>, regex::Error>>()?;
-    let fresh: Vec<&String> = found.iter().filter(|line| !meant.iter().any(|(_, pattern)| pattern.is_match(line))).collect();
-    let stale = meant.iter().filter(|(_, pattern)| cli.modules.is_empty() && !found.iter().any(|line| pattern.is_match(line)));
+    let meant = meant
+        .keys()
+        .map(|line| Ok((line, pattern(line)?)))
+        .collect::<Result<Vec<_>, regex::Error>>()?;
+    let fresh: Vec<&String> = found
+        .iter()
+        .filter(|line| !meant.iter().any(|(_, pattern)| pattern.is_match(line)))
+        .collect();
+    let stale = meant.iter().filter(|(_, pattern)| {
+        cli.modules.is_empty() && !found.iter().any(|line| pattern.is_match(line))
+    });
     let stale: Vec<&String> = stale.map(|(line, _)| *line).collect();
     fresh.iter().for_each(|line| println!("differs   {line}"));
     stale.iter().for_each(|line| println!("no longer {line}"));
@@ -85,7 +103,9 @@ fn plain(value: &Value) -> String {
         Value::String(s) => s.clone(),
         Value::Array(l) => l.iter().map(plain).collect::<Vec<_>>().join(","),
         Value::Object(map) if map.is_empty() => String::new(),
-        Value::Number(n) if n.as_f64().is_some_and(|f| f.fract() == 0.0) => n.as_f64().map_or_else(String::new, |f| format!("{f:.0}")),
+        Value::Number(n) if n.as_f64().is_some_and(|f| f.fract() == 0.0) => {
+            n.as_f64().map_or_else(String::new, |f| format!("{f:.0}"))
+        }
         other => other.to_string(),
     }
 }
@@ -97,11 +117,19 @@ fn differences(module: &Value, options: &Value) -> Vec<String> {
     let own: Vec<&Value> = module["arguments"].as_array().into_iter().flatten().collect();
     let name = text(&module["name"]);
     let mut all = Vec::new();
-    let names = |a: &Value| texts(&a["aliases"]).into_iter().chain([text(&a["name"]).to_owned()]).collect::<BTreeSet<_>>();
+    let names = |a: &Value| {
+        texts(&a["aliases"])
+            .into_iter()
+            .chain([text(&a["name"]).to_owned()])
+            .collect::<BTreeSet<_>>()
+    };
     for (option, said) in options {
         let Some(ours) = own.iter().find(|a| text(&a["name"]) == option) else {
             let elsewhere = own.iter().any(|a| names(a).contains(option));
-            all.push(format!("{name} {option} {}", if elsewhere { "is an alias" } else { "is missing" }));
+            all.push(format!(
+                "{name} {option} {}",
+                if elsewhere { "is an alias" } else { "is missing" }
+            ));
             continue;
         };
         let mut differ = |what: &str, ours: String, theirs: String| {
@@ -115,19 +143,43 @@ fn differences(module: &Value, options: &Value) -> Vec<String> {
             continue;
         }
         differ("aliases", joined(texts(&ours["aliases"])), joined(texts(&said["aliases"])));
-        let choices = |value: &Value| joined(texts(value).iter().filter(|c| !c.is_empty()).map(|c| normalize_bool(c).to_owned()).collect());
+        let choices = |value: &Value| {
+            joined(
+                texts(value)
+                    .iter()
+                    .filter(|c| !c.is_empty())
+                    .map(|c| normalize_bool(c).to_owned())
+                    .collect(),
+            )
+        };
         differ("choices", choices(&ours["choices"]), choices(&said["choices"]));
         let default = |value: &Value| match plain(value).as_str() {
             "[]" | "{}" => String::new(),
             other => normalize_bool(other).to_owned(),
         };
         differ("default", default(&ours["default"]), default(&said["default"]));
-        differ("required", (ours["required"] == true).to_string(), (said["required"] == true).to_string());
-        differ("type", ansible_type_name(text(&ours["type"])).to_owned(), said["type"].as_str().unwrap_or("str").replace("string", "str"));
+        differ(
+            "required",
+            (ours["required"] == true).to_string(),
+            (said["required"] == true).to_string(),
+        );
+        differ(
+            "type",
+            ansible_type_name(text(&ours["type"])).to_owned(),
+            said["type"].as_str().unwrap_or("str").replace("string", "str"),
+        );
     }
-    for ours in own.iter().filter(|a| !text(&a["name"]).starts_with('_') && !options.contains_key(text(&a["name"]))) {
-        let elsewhere = options.values().any(|said| texts(&said["aliases"]).contains(text(&ours["name"])));
-        all.push(format!("{name} {} {}", text(&ours["name"]), if elsewhere { "is no alias" } else { "is not documented" }));
+    for ours in own
+        .iter()
+        .filter(|a| !text(&a["name"]).starts_with('_') && !options.contains_key(text(&a["name"])))
+    {
+        let elsewhere =
+            options.values().any(|said| texts(&said["aliases"]).contains(text(&ours["name"])));
+        all.push(format!(
+            "{name} {} {}",
+            text(&ours["name"]),
+            if elsewhere { "is no alias" } else { "is not documented" }
+        ));
     }
     all
 }
@@ -169,7 +221,10 @@ mod tests {
             {"name": "own", "aliases": ["once"], "type": "string", "required": false, "default": null, "choices": []},
         ]});
         let meant = pattern("m * is (really) *").unwrap();
-        assert!(meant.is_match("m x is (really) missing") && !meant.is_match("mm x is (really) missing"));
+        assert!(
+            meant.is_match("m x is (really) missing")
+                && !meant.is_match("mm x is (really) missing")
+        );
         let said = json!({
             "same": {"aliases": ["s"], "type": "list", "default": []},
             "other": {"type": "path", "required": true, "choices": ["a"], "default": "b", "aliases": ["o"]},

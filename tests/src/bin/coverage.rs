@@ -40,32 +40,53 @@ fn main() -> ExitCode {
 
 fn run(cli: &Cli) -> Result<bool, Failure> {
     let native = native()?;
-    let usage =
-        if cli.input.is_dir() { usage_from_directory(&cli.input)? } else { usage_from_table(&std::fs::read_to_string(&cli.input)?) };
+    let usage = if cli.input.is_dir() {
+        usage_from_directory(&cli.input)?
+    } else {
+        usage_from_table(&std::fs::read_to_string(&cli.input)?)
+    };
     if usage.total == 0.0 {
         return Err(format!("{} names no tasks", cli.input.display()).into());
     }
     let share = |part: f64| 100.0 * part / usage.total;
     let has = |module: &str| arguments_of(module, &native).is_some();
     let named: f64 = usage.tasks.values().sum();
-    let own: f64 = usage.tasks.iter().filter(|(module, _)| has(module)).map(|(_, tasks)| tasks).sum();
+    let own: f64 =
+        usage.tasks.iter().filter(|(module, _)| has(module)).map(|(_, tasks)| tasks).sum();
     println!("tasks                          {:>8.0}", usage.total);
     println!("of modules named here          {:>8.0}  {:>5.1} %", named, share(named));
     println!("whose module is native         {own:>8.0}  {:>5.1} %", share(own));
-    let of = |kind: Kind| usage.tasks.iter().filter(|(m, _)| !has(m) && kind_of(m, &usage) == kind).map(|(_, tasks)| tasks).sum::<f64>();
+    let of = |kind: Kind| {
+        usage
+            .tasks
+            .iter()
+            .filter(|(m, _)| !has(m) && kind_of(m, &usage) == kind)
+            .map(|(_, tasks)| tasks)
+            .sum::<f64>()
+    };
     let (library, elsewhere) = (of(Kind::Library), of(Kind::Elsewhere));
     println!("  a repository's own, run so   {library:>8.0}  {:>5.1} %", share(library));
     println!("  for clouds, Windows, devices {elsewhere:>8.0}  {:>5.1} %", share(elsewhere));
-    println!("native, without these two                {:>5.1} %", 100.0 * own / (usage.total - library - elsewhere));
+    println!(
+        "native, without these two                {:>5.1} %",
+        100.0 * own / (usage.total - library - elsewhere)
+    );
     let refused = refused(&usage, &native);
     let lost: f64 = refused.iter().map(|(_, _, tasks)| tasks).sum();
-    println!("with every argument accepted   {:>8.0}  {:>5.1} % (at least)", own - lost, share(own - lost));
+    println!(
+        "with every argument accepted   {:>8.0}  {:>5.1} % (at least)",
+        own - lost,
+        share(own - lost)
+    );
     let mut missing: Vec<_> = usage.tasks.iter().filter(|(module, _)| !has(module)).collect();
     missing.sort_by(|a, b| b.1.total_cmp(a.1));
     println!("\nnot native, the most used:");
     missing.iter().take(20).for_each(|(module, tasks)| println!("  {tasks:>6.0}  {module}"));
     println!("\narguments not accepted:");
-    refused.iter().take(30).for_each(|(module, argument, tasks)| println!("  {tasks:>6.1}  {module} {argument}"));
+    refused
+        .iter()
+        .take(30)
+        .for_each(|(module, argument, tasks)| println!("  {tasks:>6.1}  {module} {argument}"));
     Ok(cli.at_least.is_none_or(|least| share(own) >= least))
 }
 
@@ -87,19 +108,24 @@ const NON_LINUX_MODULE_PREFIXES: &str = "ec2 rds elb route53 cloudfront iam s3 a
     ios_ nxos_ eos_ junos_ redfish ipmi";
 
 /// Name prefixes of modules that repositories ship themselves.
-const BUNDLED_MODULE_PREFIXES: &str = "kolla_ kayobe_ merge_configs merge_yaml kube ceph_ splunk_api bifrost";
+const BUNDLED_MODULE_PREFIXES: &str =
+    "kolla_ kayobe_ merge_configs merge_yaml kube ceph_ splunk_api bifrost";
 
 /// Name prefixes of collections for clouds, Windows and devices.
 const NON_LINUX_COLLECTIONS: &str = "amazon.aws community.aws azure. google.cloud ansible.windows community.windows microsoft. cisco. arista. \
     junipernetworks. vyos. f5networks. openstack.cloud awx.awx community.vmware";
 
 fn kind_of(module: &str, usage: &Usage) -> Kind {
-    let begins = |list: &str, name: &str| list.split_whitespace().any(|start| name.starts_with(start));
+    let begins =
+        |list: &str, name: &str| list.split_whitespace().any(|start| name.starts_with(start));
     let from = usage.from.get(module).map_or(module, String::as_str);
     if begins(NON_LINUX_COLLECTIONS, from) {
         return Kind::Elsewhere;
     }
-    match (begins(BUNDLED_MODULE_PREFIXES, short(module)), begins(NON_LINUX_MODULE_PREFIXES, short(module))) {
+    match (
+        begins(BUNDLED_MODULE_PREFIXES, short(module)),
+        begins(NON_LINUX_MODULE_PREFIXES, short(module)),
+    ) {
         (true, _) => Kind::Library,
         (false, true) => Kind::Elsewhere,
         (false, false) => Kind::Other,
@@ -118,21 +144,43 @@ type Native = BTreeMap<String, Vec<(String, BTreeSet<String>)>>;
 /// between collections.
 fn arguments_of<'n>(module: &str, native: &'n Native) -> Option<&'n BTreeSet<String>> {
     let space = |name: &str| name.split('.').next().unwrap_or_default().to_owned();
-    let is_other = ["ansible.controller", "ansible.platform", "community.zabbix"].iter().any(|other| module.starts_with(other));
-    let is_kin = |collection: &str| !module.contains('.') || ["ansible", "community", &space(collection)].contains(&space(module).as_str());
-    native.get(short(module))?.iter().find(|(collection, _)| is_kin(collection) && !is_other).map(|(_, arguments)| arguments)
+    let is_other = ["ansible.controller", "ansible.platform", "community.zabbix"]
+        .iter()
+        .any(|other| module.starts_with(other));
+    let is_kin = |collection: &str| {
+        !module.contains('.')
+            || ["ansible", "community", &space(collection)].contains(&space(module).as_str())
+    };
+    native
+        .get(short(module))?
+        .iter()
+        .find(|(collection, _)| is_kin(collection) && !is_other)
+        .map(|(_, arguments)| arguments)
 }
 
 fn native() -> Result<Native, Failure> {
     let output = Command::new(built("engine")).args(["modules", "--json"]).output()?;
     let modules: Vec<Value> = serde_json::from_slice(&output.stdout)?;
-    let names = |value: &Value| value.as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned).collect::<Vec<_>>();
+    let names = |value: &Value| {
+        value
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter_map(Value::as_str)
+            .map(str::to_owned)
+            .collect::<Vec<_>>()
+    };
     let mut all = Native::new();
     for module in &modules {
         let arguments = module["arguments"].as_array().into_iter().flatten();
-        let arguments: BTreeSet<String> =
-            arguments.flat_map(|a| a["name"].as_str().map(str::to_owned).into_iter().chain(names(&a["aliases"]))).collect();
-        for name in module["name"].as_str().map(str::to_owned).into_iter().chain(names(&module["aliases"])) {
+        let arguments: BTreeSet<String> = arguments
+            .flat_map(|a| {
+                a["name"].as_str().map(str::to_owned).into_iter().chain(names(&a["aliases"]))
+            })
+            .collect();
+        for name in
+            module["name"].as_str().map(str::to_owned).into_iter().chain(names(&module["aliases"]))
+        {
             let collection = module["collection"].as_str().unwrap_or_default().to_owned();
             all.entry(name).or_default().push((collection, arguments.clone()));
         }
@@ -146,9 +194,12 @@ fn refused(usage: &Usage, native: &Native) -> Vec<(String, String, f64)> {
     let mut all = Vec::new();
     for (module, arguments) in &usage.arguments {
         // Skip modules that accept any argument name.
-        let lists = |known: &&BTreeSet<String>| !known.is_empty() && !["set_fact", "add_host"].contains(&short(module));
+        let lists = |known: &&BTreeSet<String>| {
+            !known.is_empty() && !["set_fact", "add_host"].contains(&short(module))
+        };
         let Some(known) = arguments_of(module, native).filter(lists) else { continue };
-        for (argument, tasks) in arguments.iter().filter(|(argument, _)| !known.contains(argument)) {
+        for (argument, tasks) in arguments.iter().filter(|(argument, _)| !known.contains(argument))
+        {
             all.push((module.clone(), argument.clone(), *tasks));
         }
     }
@@ -162,7 +213,11 @@ fn usage_from_table(text: &str) -> Usage {
     for line in text.lines() {
         // `… repositories with tasks, 46813 tasks (…`
         if usage.total == 0.0
-            && let Some(count) = line.split(" tasks (").next().filter(|_| line.contains(" tasks (")).and_then(|l| l.rsplit(' ').next())
+            && let Some(count) = line
+                .split(" tasks (")
+                .next()
+                .filter(|_| line.contains(" tasks ("))
+                .and_then(|l| l.rsplit(' ').next())
         {
             usage.total = count.parse().unwrap_or(0.0);
         }
@@ -175,7 +230,9 @@ fn usage_from_table(text: &str) -> Usage {
                     && usage.arguments.is_empty()
                 {
                     usage.tasks.insert(module.to_owned(), tasks);
-                    usage.from.extend((!from.is_empty()).then(|| (module.to_owned(), from.to_owned())));
+                    usage
+                        .from
+                        .extend((!from.is_empty()).then(|| (module.to_owned(), from.to_owned())));
                 }
             }
             [module, arguments] if usage.tasks.contains_key(module) => {
@@ -184,7 +241,10 @@ fn usage_from_table(text: &str) -> Usage {
                     Some((name.to_owned(), share.trim_end_matches('%').parse::<f64>().ok()?))
                 });
                 let tasks = usage.tasks[module];
-                usage.arguments.insert(module.to_owned(), shares.map(|(name, share)| (name, share * tasks / 100.0)).collect());
+                usage.arguments.insert(
+                    module.to_owned(),
+                    shares.map(|(name, share)| (name, share * tasks / 100.0)).collect(),
+                );
             }
             _ => {}
         }
@@ -194,7 +254,8 @@ fn usage_from_table(text: &str) -> Usage {
 
 /// Directories to skip, because they hold either playbooks that are not run on real hosts or copies
 /// of other projects' playbooks.
-const SKIPPED_DIRECTORIES: [&str; 9] = ["molecule", "tests", "test", "docs", "doc", "vendor", "node_modules", "ci", "zuul.d"];
+const SKIPPED_DIRECTORIES: [&str; 9] =
+    ["molecule", "tests", "test", "docs", "doc", "vendor", "node_modules", "ci", "zuul.d"];
 
 fn usage_from_directory(folder: &Path) -> Result<Usage, Failure> {
     let (mut usage, mut seen) = (Usage::default(), BTreeSet::new());
@@ -202,8 +263,11 @@ fn usage_from_directory(folder: &Path) -> Result<Usage, Failure> {
     while let Some(path) = pending.pop() {
         if path.is_dir() {
             let names = std::fs::read_dir(&path)?.flatten().map(|entry| entry.path());
-            let name = |p: &PathBuf| p.file_name().unwrap_or_default().to_string_lossy().into_owned();
-            let is_hidden = |p: &PathBuf| name(p).starts_with('.') || SKIPPED_DIRECTORIES.contains(&name(p).as_str());
+            let name =
+                |p: &PathBuf| p.file_name().unwrap_or_default().to_string_lossy().into_owned();
+            let is_hidden = |p: &PathBuf| {
+                name(p).starts_with('.') || SKIPPED_DIRECTORIES.contains(&name(p).as_str())
+            };
             pending.extend(names.filter(|p| !p.is_symlink() && !is_hidden(p)));
         } else if path.extension().is_some_and(|ending| ending == "yml" || ending == "yaml") {
             // Files that are not YAML, or that use custom tags, are not counted.
@@ -228,13 +292,18 @@ const KEYWORDS: &str = "action any_errors_fatal args async become become_exe bec
 fn count(item: &Value, usage: &mut Usage) {
     let Some(map) = item.as_object() else { return };
     for below in ["block", "rescue", "always", "tasks", "pre_tasks", "post_tasks", "handlers"] {
-        map.get(below).and_then(Value::as_array).into_iter().flatten().for_each(|item| count(item, usage));
+        map.get(below)
+            .and_then(Value::as_array)
+            .into_iter()
+            .flatten()
+            .for_each(|item| count(item, usage));
     }
     let is_play = |key: &String| key == "hosts" || short(key) == "import_playbook";
     if map.contains_key("block") || map.keys().any(is_play) {
         return;
     }
-    let is_keyword = |key: &str| key.starts_with("with_") || KEYWORDS.split_whitespace().any(|word| word == key);
+    let is_keyword =
+        |key: &str| key.starts_with("with_") || KEYWORDS.split_whitespace().any(|word| word == key);
     let mut calls = map.iter().filter(|(key, _)| !is_keyword(key));
     let (Some((module, arguments)), None) = (calls.next(), calls.next()) else { return };
     usage.total += 1.0;
@@ -265,7 +334,8 @@ mod tests {
             [Kind::Library, Kind::Elsewhere, Kind::Elsewhere, Kind::Other]
         );
         let arguments = BTreeSet::from(["path".to_owned(), "mode".to_owned()]);
-        let native = BTreeMap::from([("file".to_owned(), vec![("ansible.builtin".to_owned(), arguments)])]);
+        let native =
+            BTreeMap::from([("file".to_owned(), vec![("ansible.builtin".to_owned(), arguments)])]);
         assert_eq!(refused(&usage, &native), [("file".to_owned(), "whim".to_owned(), 2.0)]);
 
         let folder = tempfile::tempdir().unwrap();
@@ -273,8 +343,14 @@ mod tests {
                     - ansible.builtin.import_playbook: other.yml\n";
         std::fs::write(folder.path().join("site.yml"), text).unwrap();
         let usage = usage_from_directory(folder.path()).unwrap();
-        assert_eq!((usage.total, usage.tasks["ansible.builtin.file"], usage.tasks["odd"]), (2.0, 1.0, 1.0));
+        assert_eq!(
+            (usage.total, usage.tasks["ansible.builtin.file"], usage.tasks["odd"]),
+            (2.0, 1.0, 1.0)
+        );
         assert_eq!(refused(&usage, &native).len(), 1);
-        assert!(arguments_of("awx.awx.file", &native).is_none() && arguments_of("file", &native).is_some());
+        assert!(
+            arguments_of("awx.awx.file", &native).is_none()
+                && arguments_of("file", &native).is_some()
+        );
     }
 }

@@ -45,9 +45,20 @@ fn run(action: Action) -> Result<ExitCode, Box<dyn std::error::Error>> {
             eprintln!("as a file: {}", folder.join("inventory.yaml").display());
         }
         Action::Ssh { host, line } => {
-            let folder = Hosts::kept()?.into_iter().next().ok_or("there are no hosts: `hosts up N` boots some")?;
-            let status = Command::new("ssh").arg("-F").arg(folder.join("ssh_config")).arg(format!("node-{host}")).args(line).status()?;
-            return Ok(status.code().and_then(|c| u8::try_from(c).ok()).map_or(ExitCode::FAILURE, ExitCode::from));
+            let folder = Hosts::kept()?
+                .into_iter()
+                .next()
+                .ok_or("there are no hosts: `hosts up N` boots some")?;
+            let status = Command::new("ssh")
+                .arg("-F")
+                .arg(folder.join("ssh_config"))
+                .arg(format!("node-{host}"))
+                .args(line)
+                .status()?;
+            return Ok(status
+                .code()
+                .and_then(|c| u8::try_from(c).ok())
+                .map_or(ExitCode::FAILURE, ExitCode::from));
         }
         Action::Inventory => {
             for folder in Hosts::kept()? {

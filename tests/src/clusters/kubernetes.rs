@@ -38,8 +38,7 @@ pub fn start() -> String {
         serve(&listener, move |request| match answer(request, &mut lock(&store)) {
             Ok(document) => (200, document),
             Err((code, reason, message)) => {
-                let status =
-                    json!({"kind": "Status", "apiVersion": "v1", "status": "Failure", "code": code, "reason": reason, "message": message});
+                let status = json!({"kind": "Status", "apiVersion": "v1", "status": "Failure", "code": code, "reason": reason, "message": message});
                 (code, status)
             }
         });
@@ -67,7 +66,8 @@ fn reap_namespaces(store: &mut Store) {
             .and_then(|since| since.parse().ok())
             .is_some_and(|since: u128| now() > since + 1000)
     };
-    let over: Vec<String> = store.iter().filter(|(_, object)| is_over(object)).map(|(path, _)| path.clone()).collect();
+    let over: Vec<String> =
+        store.iter().filter(|(_, object)| is_over(object)).map(|(path, _)| path.clone()).collect();
     for path in over {
         let inside = format!("{}/", path.replacen("/api/v1", "", 1));
         store.retain(|name, _| *name != path && !name.contains(&inside));
@@ -78,7 +78,8 @@ fn answer(request: &Request, store: &mut Store) -> Result<Value, Refusal> {
     reap_namespaces(store);
     let path = request.path.as_str();
     let body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
-    let version = path.strip_prefix("/apis/").or_else(|| path.strip_prefix("/api/")).unwrap_or_default();
+    let version =
+        path.strip_prefix("/apis/").or_else(|| path.strip_prefix("/api/")).unwrap_or_default();
     if KINDS.iter().any(|kind| kind.0 == version) {
         let of = KINDS.iter().filter(|kind| kind.0 == version);
         let list: Vec<Value> =
@@ -87,7 +88,9 @@ fn answer(request: &Request, store: &mut Store) -> Result<Value, Refusal> {
     }
     let dry = parameter(request, "dryRun").is_some();
     match request.method.as_str() {
-        "GET" if KINDS.iter().any(|kind| path.ends_with(&format!("/{}", kind.2))) => Ok(list(request, store)),
+        "GET" if KINDS.iter().any(|kind| path.ends_with(&format!("/{}", kind.2))) => {
+            Ok(list(request, store))
+        }
         "GET" => store.get(path).cloned().ok_or_else(|| not_found(path)),
         "DELETE" => {
             let object = store.get_mut(path).ok_or_else(|| not_found(path))?;
@@ -100,7 +103,8 @@ fn answer(request: &Request, store: &mut Store) -> Result<Value, Refusal> {
             Ok(object)
         }
         "PATCH" => {
-            let (path, status) = path.strip_suffix("/status").map_or((path, false), |path| (path, true));
+            let (path, status) =
+                path.strip_suffix("/status").map_or((path, false), |path| (path, true));
             let before = store.get(path).cloned();
             let after = match (&before, request.media.contains("apply-patch")) {
                 (before, true) => server_side_apply(request, path, before.as_ref(), &body, store)?,
@@ -109,7 +113,11 @@ fn answer(request: &Request, store: &mut Store) -> Result<Value, Refusal> {
                     let mut after = before.clone();
                     merge(&mut after, &body);
                     if !status {
-                        fields::take_over(before, &mut after, &parameter(request, "fieldManager").unwrap_or("unknown".into()));
+                        fields::take_over(
+                            before,
+                            &mut after,
+                            &parameter(request, "fieldManager").unwrap_or("unknown".into()),
+                        );
                     }
                     after
                 }
@@ -126,7 +134,8 @@ fn answer(request: &Request, store: &mut Store) -> Result<Value, Refusal> {
 
 /// Returns a decoded query parameter.
 fn parameter(request: &Request, name: &str) -> Option<String> {
-    let value = request.query.split('&').find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='))?;
+    let value =
+        request.query.split('&').find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='))?;
     let mut parts = value.split('%');
     let mut text = parts.next()?.to_owned();
     for part in parts {
@@ -138,36 +147,64 @@ fn parameter(request: &Request, name: &str) -> Option<String> {
 
 fn list(request: &Request, store: &Store) -> Value {
     let labels = parameter(request, "labelSelector").unwrap_or_default();
-    let wanted: Vec<(&str, &str)> = labels.split(',').filter_map(|label| label.split_once('=')).collect();
+    let wanted: Vec<(&str, &str)> =
+        labels.split(',').filter_map(|label| label.split_once('=')).collect();
     let inside = format!("{}/", request.path);
-    let all = store.iter().filter(|(path, _)| path.strip_prefix(&inside).is_some_and(|name| !name.contains('/')));
-    let found = all.filter(|(_, object)| wanted.iter().all(|(name, value)| object["metadata"]["labels"][name] == *value));
+    let all = store
+        .iter()
+        .filter(|(path, _)| path.strip_prefix(&inside).is_some_and(|name| !name.contains('/')));
+    let found = all.filter(|(_, object)| {
+        wanted.iter().all(|(name, value)| object["metadata"]["labels"][name] == *value)
+    });
     json!({"kind": "List", "apiVersion": "v1", "items": found.map(|(_, object)| object.clone()).collect::<Vec<_>>()})
 }
 
 /// Returns the result of a server-side apply to an existing or new object.
-fn server_side_apply(request: &Request, path: &str, before: Option<&Value>, body: &Value, store: &Store) -> Result<Value, Refusal> {
+fn server_side_apply(
+    request: &Request,
+    path: &str,
+    before: Option<&Value>,
+    body: &Value,
+    store: &Store,
+) -> Result<Value, Refusal> {
     let namespace = body["metadata"]["namespace"].as_str();
-    if let Some(namespace) = namespace.filter(|name| !store.contains_key(&format!("/api/v1/namespaces/{name}"))) {
+    if let Some(namespace) =
+        namespace.filter(|name| !store.contains_key(&format!("/api/v1/namespaces/{name}")))
+    {
         return Err((404, "NotFound", format!("namespaces {namespace:?} not found")));
     }
-    let is_leaving = |name: &str| !store[&format!("/api/v1/namespaces/{name}")]["metadata"]["deletionTimestamp"].is_null();
+    let is_leaving = |name: &str| {
+        !store[&format!("/api/v1/namespaces/{name}")]["metadata"]["deletionTimestamp"].is_null()
+    };
     if let Some(namespace) = namespace.filter(|name| before.is_none() && is_leaving(name)) {
-        return Err((403, "Forbidden", format!("unable to create new content in namespace {namespace} because it is being terminated")));
+        return Err((
+            403,
+            "Forbidden",
+            format!(
+                "unable to create new content in namespace {namespace} because it is being terminated"
+            ),
+        ));
     }
-    let uid =
-        || json!({"apiVersion": body["apiVersion"], "kind": body["kind"], "metadata": {"name": body["metadata"]["name"], "uid": path}});
+    let uid = || json!({"apiVersion": body["apiVersion"], "kind": body["kind"], "metadata": {"name": body["metadata"]["name"], "uid": path}});
     let mut object = before.cloned().unwrap_or_else(uid);
     if let Some(namespace) = namespace {
         object["metadata"]["namespace"] = namespace.into();
     }
-    let manager = parameter(request, "fieldManager").ok_or((400, "BadRequest", "fieldManager is required for apply patch".to_owned()))?;
+    let manager = parameter(request, "fieldManager").ok_or((
+        400,
+        "BadRequest",
+        "fieldManager is required for apply patch".to_owned(),
+    ))?;
     let force = parameter(request, "force").is_some_and(|force| force == "true");
     let conflicts = fields::apply(&mut object, body, &manager, force);
     if conflicts.is_empty() {
         return Ok(object);
     }
-    Err((409, "Conflict", format!("Apply failed with {} conflicts: {}", conflicts.len(), conflicts.join(", "))))
+    Err((
+        409,
+        "Conflict",
+        format!("Apply failed with {} conflicts: {}", conflicts.len(), conflicts.join(", ")),
+    ))
 }
 
 fn merge(object: &mut Value, patch: &Value) {
@@ -183,16 +220,21 @@ fn merge(object: &mut Value, patch: &Value) {
 /// Returns the immutable fields of a StatefulSet.
 fn immutable_fields(set: &Value) -> BTreeMap<&String, &Value> {
     let all = set["spec"].as_object().into_iter().flatten();
-    all.filter(|(name, _)| !["replicas", "template", "updateStrategy"].contains(&name.as_str())).collect()
+    all.filter(|(name, _)| !["replicas", "template", "updateStrategy"].contains(&name.as_str()))
+        .collect()
 }
 
 /// Validates the object and adds the server's defaults and its next generation.
 fn validate(before: Option<&Value>, mut after: Value) -> Result<Value, Refusal> {
-    let (kind, name) =
-        (after["kind"].as_str().unwrap_or_default().to_owned(), after["metadata"]["name"].as_str().unwrap_or_default().to_owned());
+    let (kind, name) = (
+        after["kind"].as_str().unwrap_or_default().to_owned(),
+        after["metadata"]["name"].as_str().unwrap_or_default().to_owned(),
+    );
     let defaults = match kind.as_str() {
         "Service" => json!({"sessionAffinity": "None", "type": "ClusterIP"}),
-        "StatefulSet" => json!({"replicas": 1, "podManagementPolicy": "OrderedReady", "revisionHistoryLimit": 10}),
+        "StatefulSet" => {
+            json!({"replicas": 1, "podManagementPolicy": "OrderedReady", "revisionHistoryLimit": 10})
+        }
         _ => json!({}),
     };
     for (name, value) in defaults.as_object().into_iter().flatten() {
@@ -200,16 +242,20 @@ fn validate(before: Option<&Value>, mut after: Value) -> Result<Value, Refusal> 
             after["spec"][name] = value.clone();
         }
     }
-    let invalid = |why: &str| Err((422, "Invalid", format!("{kind}.apps {name:?} is invalid: {why}")));
+    let invalid =
+        |why: &str| Err((422, "Invalid", format!("{kind}.apps {name:?} is invalid: {why}")));
     if kind == "StatefulSet" && !after["spec"]["replicas"].is_u64() {
         return invalid("spec.replicas: Invalid value");
     }
-    if before.is_some_and(|before| kind == "StatefulSet" && immutable_fields(before) != immutable_fields(&after)) {
+    if before.is_some_and(|before| {
+        kind == "StatefulSet" && immutable_fields(before) != immutable_fields(&after)
+    }) {
         return invalid(
             "spec: Forbidden: updates to statefulset spec for fields other than 'replicas', 'template', and 'updateStrategy' are forbidden",
         );
     }
-    let generation = before.and_then(|before| before["metadata"]["generation"].as_u64()).unwrap_or(0);
+    let generation =
+        before.and_then(|before| before["metadata"]["generation"].as_u64()).unwrap_or(0);
     let changed = before.is_none_or(|before| before["spec"] != after["spec"]);
     after["metadata"]["generation"] = (generation + u64::from(changed)).into();
     Ok(after)

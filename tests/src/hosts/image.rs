@@ -96,11 +96,27 @@ pub fn prepare() -> Result<(), Error> {
 fn base() -> Result<PathBuf, Error> {
     let _lock = lock("base")?;
     if !key().exists() {
-        call("ssh-keygen", &["-q", "-t", "ed25519", "-N", "", "-C", "engine-tests", "-f", &key().to_string_lossy()])?;
+        call(
+            "ssh-keygen",
+            &[
+                "-q",
+                "-t",
+                "ed25519",
+                "-N",
+                "",
+                "-C",
+                "engine-tests",
+                "-f",
+                &key().to_string_lossy(),
+            ],
+        )?;
     }
     let public = key().with_extension("pub");
     let authorized = std::fs::read_to_string(&public).map_err(io(&public))?;
-    let done = cache().join(format!("base-{}", digest(&format!("{RELEASE} {PACKAGES} {SETUP} {CAROLS_PASSWORD} {authorized}"))));
+    let done = cache().join(format!(
+        "base-{}",
+        digest(&format!("{RELEASE} {PACKAGES} {SETUP} {CAROLS_PASSWORD} {authorized}"))
+    ));
     if done.exists() {
         return Ok(done);
     }
@@ -111,9 +127,21 @@ fn base() -> Result<PathBuf, Error> {
     eprintln!("making the test hosts' image, once: about a minute");
     let packages = format!("--include={PACKAGES}");
     // The image is disposable, so skip disk syncs. Keep the package lists, as real machines do.
-    let options = ["--variant=minbase", "--components=main", "--dpkgopt=force-unsafe-io", "--skip=cleanup/apt"];
+    let options = [
+        "--variant=minbase",
+        "--components=main",
+        "--dpkgopt=force-unsafe-io",
+        "--skip=cleanup/apt",
+    ];
     let merged = "--hook-dir=/usr/share/mmdebstrap/hooks/merged-usr";
-    call("mmdebstrap", &[&options[..], &[merged, &packages, RELEASE, &new.to_string_lossy(), "http://deb.debian.org/debian"]].concat())?;
+    call(
+        "mmdebstrap",
+        &[
+            &options[..],
+            &[merged, &packages, RELEASE, &new.to_string_lossy(), "http://deb.debian.org/debian"],
+        ]
+        .concat(),
+    )?;
     let authorized_keys = new.join("authorized_keys");
     std::fs::write(&authorized_keys, authorized).map_err(io(&authorized_keys))?;
     call("chroot", &[&new.to_string_lossy(), "sh", "-c", SETUP, "setup", CAROLS_PASSWORD])?;
@@ -165,7 +193,8 @@ fn install(root: &Path, packages: &[&str]) -> Result<(), Error> {
     let script = "debian=$1 pypi=$2
         apt-get -q update && apt-get -q -y --no-install-recommends -o Dpkg::Options::=--force-unsafe-io install $debian || exit
         [ -z \"$pypi\" ] || python3 -m pip install -q --break-system-packages --no-deps --no-index /wheels/*";
-    let (pypi, debian): (Vec<&str>, Vec<&str>) = packages.iter().partition(|package| package.contains("=="));
+    let (pypi, debian): (Vec<&str>, Vec<&str>) =
+        packages.iter().partition(|package| package.contains("=="));
     let wheels = root.join("wheels");
     if !pypi.is_empty() {
         // Download outside the chroot, which may not be configured to reach the index.
@@ -178,14 +207,20 @@ fn install(root: &Path, packages: &[&str]) -> Result<(), Error> {
     apt.env("DEBIAN_FRONTEND", "noninteractive").stdin(Stdio::null());
     let output = apt.output().map_err(io(Path::new("chroot")))?;
     if !output.status.success() {
-        let words = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
+        let words = String::from_utf8_lossy(&output.stdout).into_owned()
+            + &String::from_utf8_lossy(&output.stderr);
         return Err(Error::Failed { doing: format!("installing {}", packages.join(" ")), words });
     }
     std::fs::remove_file(&refuse).map_err(io(&refuse))?;
     std::fs::write(&resolver, "").map_err(io(&resolver))?;
     call(
         "sh",
-        &["-c", "rm -rf \"$1\"/wheels \"$1\"/var/lib/apt/lists/* \"$1\"/var/cache/apt/archives/*.deb", "clean", &root.to_string_lossy()],
+        &[
+            "-c",
+            "rm -rf \"$1\"/wheels \"$1\"/var/lib/apt/lists/* \"$1\"/var/cache/apt/archives/*.deb",
+            "clean",
+            &root.to_string_lossy(),
+        ],
     )?;
     // Rebuild apt's cache, which refers to the lists that were just removed.
     call("chroot", &[&root.to_string_lossy(), "apt-get", "-q", "check"])?;

@@ -67,7 +67,8 @@ impl Machine {
             std::fs::create_dir_all(&path).map_err(io(&path))?;
         }
         let (folder, root) = (self.folder.display(), self.root.to_string_lossy());
-        let options = format!("lowerdir={},upperdir={folder}/upper,workdir={folder}/work", self.lower);
+        let options =
+            format!("lowerdir={},upperdir={folder}/upper,workdir={folder}/work", self.lower);
         call("mount", &["-t", "overlay", "overlay", "-o", &options, &root])?;
         self.write_identity(count)?;
         let propagate = Path::new("/run/systemd/nspawn/propagate");
@@ -77,7 +78,11 @@ impl Machine {
         let errors = console.try_clone().map_err(io(&path))?;
         let mut boot = Command::new("setsid");
         boot.args(["sh", "-c", include_str!("machine.sh"), "machine", &self.name(), &root, bridge]);
-        boot.stdin(Stdio::null()).stdout(console).stderr(errors).spawn().map_err(io(Path::new("setsid")))?;
+        boot.stdin(Stdio::null())
+            .stdout(console)
+            .stderr(errors)
+            .spawn()
+            .map_err(io(Path::new("setsid")))?;
         Ok(())
     }
 
@@ -87,7 +92,8 @@ impl Machine {
             let path = self.root.join(name);
             std::fs::write(&path, text).map_err(io(&path))
         };
-        let names: String = (0..count).map(|i| format!("{} node-{i}\n", self.address_of(i))).collect();
+        let names: String =
+            (0..count).map(|i| format!("{} node-{i}\n", self.address_of(i))).collect();
         write("etc/hostname", format!("{}\n", self.node))?;
         write("etc/hosts", format!("127.0.0.1 localhost\n{names}"))?;
         write("etc/resolv.conf", String::new())?;
@@ -99,7 +105,8 @@ impl Machine {
                 gateway(self.set)
             ),
         )?;
-        let id = std::fs::read_to_string("/proc/sys/kernel/random/uuid").map_err(io(Path::new("/proc/sys/kernel/random/uuid")))?;
+        let id = std::fs::read_to_string("/proc/sys/kernel/random/uuid")
+            .map_err(io(Path::new("/proc/sys/kernel/random/uuid")))?;
         write("etc/machine-id", id.replace('-', ""))
     }
 
@@ -130,8 +137,10 @@ impl Machine {
     fn cgroups(&self) -> Vec<PathBuf> {
         let mounts = std::fs::read_to_string("/proc/mounts").unwrap_or_default();
         let rows = mounts.lines().map(|row| row.split(' ').collect::<Vec<_>>());
-        let hierarchies = rows.filter(|row| row.get(2).is_some_and(|kind| *kind == "cgroup" || *kind == "cgroup2"));
-        let groups = hierarchies.map(|row| Path::new(row[1]).join("engine-tests").join(self.name()));
+        let hierarchies = rows
+            .filter(|row| row.get(2).is_some_and(|kind| *kind == "cgroup" || *kind == "cgroup2"));
+        let groups =
+            hierarchies.map(|row| Path::new(row[1]).join("engine-tests").join(self.name()));
         groups.filter(|group| group.exists()).collect()
     }
 }
@@ -141,24 +150,35 @@ pub(super) fn accounts() -> Option<PathBuf> {
     let mounts = std::fs::read_to_string("/proc/mounts").unwrap_or_default();
     let rows: Vec<Vec<&str>> = mounts.lines().map(|row| row.split(' ').collect()).collect();
     let of = |kind: &str, option: &str| {
-        rows.iter().find(|row| row.get(2) == Some(&kind) && row.get(3).is_some_and(|options| options.split(',').any(|o| o == option)))
+        rows.iter().find(|row| {
+            row.get(2) == Some(&kind)
+                && row.get(3).is_some_and(|options| options.split(',').any(|o| o == option))
+        })
     };
-    of("cgroup", "cpuacct").or_else(|| of("cgroup2", "rw")).map(|row| Path::new(row[1]).join("engine-tests"))
+    of("cgroup", "cpuacct")
+        .or_else(|| of("cgroup2", "rw"))
+        .map(|row| Path::new(row[1]).join("engine-tests"))
 }
 
 /// Returns the CPU time of a cgroup and its descendants.
 pub(super) fn worked(group: &Path) -> Duration {
     let read = |name: &str| std::fs::read_to_string(group.join(name));
-    if let Some(nanoseconds) = read("cpuacct.usage").ok().and_then(|text| text.trim().parse().ok()) {
+    if let Some(nanoseconds) = read("cpuacct.usage").ok().and_then(|text| text.trim().parse().ok())
+    {
         return Duration::from_nanos(nanoseconds);
     }
-    let line = |text: String| text.lines().find_map(|line| line.strip_prefix("usage_usec ")?.parse().ok());
+    let line =
+        |text: String| text.lines().find_map(|line| line.strip_prefix("usage_usec ")?.parse().ok());
     read("cpu.stat").ok().and_then(line).map_or(Duration::ZERO, Duration::from_micros)
 }
 
 /// Lists a cgroup and its descendants, deepest first.
 fn below(group: &Path) -> Vec<PathBuf> {
-    let children = std::fs::read_dir(group).into_iter().flatten().flatten().filter(|e| e.file_type().is_ok_and(|t| t.is_dir()));
+    let children = std::fs::read_dir(group)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .filter(|e| e.file_type().is_ok_and(|t| t.is_dir()));
     let mut all: Vec<PathBuf> = children.flat_map(|e| below(&e.path())).collect();
     all.push(group.to_owned());
     all
@@ -171,14 +191,18 @@ pub(super) fn remove_all(machines: &[Machine]) -> Result<(), Error> {
     loop {
         let all = groups.iter().flat_map(|g| below(g));
         let lists = all.filter_map(|g| std::fs::read_to_string(g.join("cgroup.procs")).ok());
-        let mut pids: Vec<String> = lists.flat_map(|l| l.lines().map(str::to_owned).collect::<Vec<_>>()).collect();
+        let mut pids: Vec<String> =
+            lists.flat_map(|l| l.lines().map(str::to_owned).collect::<Vec<_>>()).collect();
         pids.sort();
         pids.dedup();
         if pids.is_empty() {
             break;
         }
         if Instant::now() > end {
-            return Err(Error::Failed { doing: "ending test hosts".into(), words: format!("processes {} stay", pids.join(" ")) });
+            return Err(Error::Failed {
+                doing: "ending test hosts".into(),
+                words: format!("processes {} stay", pids.join(" ")),
+            });
         }
         // `kill` fails for a process that has already exited; the next iteration checks again.
         let _ = Command::new("kill").arg("-KILL").args(&pids).stderr(Stdio::null()).status();

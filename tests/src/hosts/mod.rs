@@ -42,10 +42,14 @@ pub const SERVICES: [&str; 10] = [
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// nspawn, overlays and bridges require root.
-    #[error("test hosts need root; as another user set ENGINE_TESTS=local to run only the cases without them")]
+    #[error(
+        "test hosts need root; as another user set ENGINE_TESTS=local to run only the cases without them"
+    )]
     NotRoot,
     /// A program is missing.
-    #[error("test hosts need `{0}`: apt-get install systemd-container mmdebstrap openssh-client iproute2 mount")]
+    #[error(
+        "test hosts need `{0}`: apt-get install systemd-container mmdebstrap openssh-client iproute2 mount"
+    )]
     Missing(&'static str),
     /// A command failed.
     #[error("{doing}: {words}")]
@@ -64,7 +68,9 @@ pub enum Error {
         cause: std::io::Error,
     },
     /// All sets are in use.
-    #[error("all {SETS} sets of test hosts are in use; `cargo run -p tests --bin hosts -- down` removes those kept by hand")]
+    #[error(
+        "all {SETS} sets of test hosts are in use; `cargo run -p tests --bin hosts -- down` removes those kept by hand"
+    )]
     Full,
     /// A host did not boot in time.
     #[error("{name} did not boot within {seconds} seconds; the end of its console:\n{console}")]
@@ -84,21 +90,31 @@ fn io(path: &Path) -> impl FnOnce(std::io::Error) -> Error + '_ {
 
 /// Runs a program to completion and returns its stdout.
 fn call(program: &'static str, args: &[&str]) -> Result<String, Error> {
-    let output = Command::new(program).args(args).stdin(Stdio::null()).output().map_err(|cause| match cause.kind() {
-        std::io::ErrorKind::NotFound => Error::Missing(program),
-        _ => Error::Io { path: program.into(), cause },
-    })?;
+    let output = Command::new(program).args(args).stdin(Stdio::null()).output().map_err(
+        |cause| match cause.kind() {
+            std::io::ErrorKind::NotFound => Error::Missing(program),
+            _ => Error::Io { path: program.into(), cause },
+        },
+    )?;
     if output.status.success() {
         return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
     }
-    let words = format!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
-    Err(Error::Failed { doing: format!("{program} {}", args.join(" ")), words: words.trim_end().to_owned() })
+    let words = format!(
+        "{}{}",
+        String::from_utf8_lossy(&output.stdout),
+        String::from_utf8_lossy(&output.stderr)
+    );
+    Err(Error::Failed {
+        doing: format!("{program} {}", args.join(" ")),
+        words: words.trim_end().to_owned(),
+    })
 }
 
 /// The directory for images, layers and running sets: `$ENGINE_TEST_CACHE`, or
 /// `/var/cache/engine-tests` by default.
 pub fn cache() -> PathBuf {
-    std::env::var_os("ENGINE_TEST_CACHE").map_or_else(|| PathBuf::from("/var/cache/engine-tests"), PathBuf::from)
+    std::env::var_os("ENGINE_TEST_CACHE")
+        .map_or_else(|| PathBuf::from("/var/cache/engine-tests"), PathBuf::from)
 }
 
 /// A set's number, reserved until this value is dropped.
@@ -116,7 +132,9 @@ impl SetNumber {
         let path = run.join(format!("{number}.lock"));
         let lock = File::create(&path).map_err(io(&path))?;
         match lock.try_lock() {
-            Ok(()) => Ok(Some(SetNumber { number, folder: run.join(number.to_string()), _lock: lock })),
+            Ok(()) => {
+                Ok(Some(SetNumber { number, folder: run.join(number.to_string()), _lock: lock }))
+            }
             Err(TryLockError::WouldBlock) => Ok(None),
             Err(TryLockError::Error(cause)) => Err(Error::Io { path, cause }),
         }
@@ -147,7 +165,9 @@ impl SetNumber {
     /// Reserves the lowest free number and removes anything that a killed run left behind.
     fn free() -> Result<SetNumber, Error> {
         for number in 0..SETS {
-            if let Some(number) = SetNumber::take(number)?.filter(|n| !n.kept() && !n.is_of_another_cache()) {
+            if let Some(number) =
+                SetNumber::take(number)?.filter(|n| !n.kept() && !n.is_of_another_cache())
+            {
                 number.clear()?;
                 std::fs::create_dir_all(&number.folder).map_err(io(&number.folder))?;
                 return Ok(number);
@@ -174,7 +194,9 @@ impl SetNumber {
     fn clear(&self) -> Result<(), Error> {
         if self.folder.exists() {
             let entries = std::fs::read_dir(&self.folder).map_err(io(&self.folder))?;
-            let names = entries.flatten().filter_map(|e| e.file_name().to_str()?.strip_prefix("node-")?.parse().ok());
+            let names = entries
+                .flatten()
+                .filter_map(|e| e.file_name().to_str()?.strip_prefix("node-")?.parse().ok());
             let machines: Vec<Machine> = names.map(|index| self.machine(index, "")).collect();
             machine::remove_all(&machines)?;
         }
@@ -230,7 +252,11 @@ impl Hosts {
     ///
     /// # Errors
     /// See [`Hosts::start`].
-    pub fn start_with_files(count: usize, packages: &[&[&str]], files: Option<&Path>) -> Result<Hosts, Error> {
+    pub fn start_with_files(
+        count: usize,
+        packages: &[&[&str]],
+        files: Option<&Path>,
+    ) -> Result<Hosts, Error> {
         if call("id", &["-u"])?.trim() != "0" {
             return Err(Error::NotRoot);
         }
@@ -238,11 +264,15 @@ impl Hosts {
             call("which", &[program]).map_err(|_| Error::Missing(program))?;
         }
         let image = image::lower(packages)?;
-        let lower = files.map_or_else(|| image.clone(), |files| format!("{}:{image}", files.display()));
+        let lower =
+            files.map_or_else(|| image.clone(), |files| format!("{}:{image}", files.display()));
         let number = SetNumber::free()?;
         let bridge = number.bridge();
         call("ip", &["link", "add", &bridge, "type", "bridge"])?;
-        call("ip", &["address", "add", &format!("{}/24", machine::gateway(number.number)), "dev", &bridge])?;
+        call(
+            "ip",
+            &["address", "add", &format!("{}/24", machine::gateway(number.number)), "dev", &bridge],
+        )?;
         call("ip", &["link", "set", &bridge, "up"])?;
         let machines = (0..count).map(|index| number.machine(index, &lower)).collect();
         let hosts = Hosts { number, machines, keep: false };
@@ -273,7 +303,9 @@ impl Hosts {
         }
         // The previous user of this number may have exited while its hosts were partitioned.
         self.unite();
-        machines.iter().try_for_each(|machine| machine.wait(|| self.run(machine.index(), "systemctl is-system-running --wait")))
+        machines.iter().try_for_each(|machine| {
+            machine.wait(|| self.run(machine.index(), "systemctl is-system-running --wait"))
+        })
     }
 
     /// Gives every host a fresh file system and boots it again.
@@ -294,7 +326,10 @@ impl Hosts {
 
     fn renew(&self, machines: &[Machine]) -> Result<(), Error> {
         for machine in machines {
-            let _ = call("ssh", &["-F", &self.ssh_config().to_string_lossy(), "-O", "exit", machine.node()]);
+            let _ = call(
+                "ssh",
+                &["-F", &self.ssh_config().to_string_lossy(), "-O", "exit", machine.node()],
+            );
         }
         machine::remove_all(machines)?;
         self.boot(machines)
@@ -342,7 +377,10 @@ impl Hosts {
     /// Builds a command whose CPU time, including its descendants', is counted by
     /// [`Hosts::worked`].
     pub fn counted(&self, program: &str) -> Command {
-        let Some(group) = self.accounts().filter(|group| std::fs::create_dir_all(group).is_ok()) else { return Command::new(program) };
+        let Some(group) = self.accounts().filter(|group| std::fs::create_dir_all(group).is_ok())
+        else {
+            return Command::new(program);
+        };
         let mut command = Command::new("sh");
         command.args(["-c", "echo $$ >\"$0/cgroup.procs\"; exec \"$@\""]).arg(group).arg(program);
         command
@@ -403,18 +441,31 @@ impl Hosts {
             tree=$1
             case $1 in *:*) tree=/mnt && mount -t overlay overlay -o \"ro,lowerdir=$1\" /mnt || exit ;; esac
             tar -C $tree --exclude=./proc/* --exclude=./sys/* --exclude=./dev/* --exclude=./etc/apt/sources.list -c . | ssh -F \"$2\" \"$3\" \"$4\"";
-        let (lower, config, node) = (image::lower(&[packages])?, self.ssh_config(), self.machines[index].node());
+        let (lower, config, node) =
+            (image::lower(&[packages])?, self.ssh_config(), self.machines[index].node());
         // A private mount namespace makes the mount disappear with the script.
-        call("unshare", &["--mount", "sh", "-c", script, "feed", &lower, &config.to_string_lossy(), node, line])
+        call(
+            "unshare",
+            &["--mount", "sh", "-c", script, "feed", &lower, &config.to_string_lossy(), node, line],
+        )
     }
 
     /// Polls `port` on the first `count` hosts while `work` runs. Returns the lowest number of
     /// hosts that accepted connections, and the number of polls.
-    pub fn answering_while(&self, count: usize, port: u16, work: impl FnOnce() + Send) -> (usize, usize) {
-        let addresses: Vec<SocketAddr> = (0..count).filter_map(|index| format!("{}:{port}", self.address(index)).parse().ok()).collect();
+    pub fn answering_while(
+        &self,
+        count: usize,
+        port: u16,
+        work: impl FnOnce() + Send,
+    ) -> (usize, usize) {
+        let addresses: Vec<SocketAddr> = (0..count)
+            .filter_map(|index| format!("{}:{port}", self.address(index)).parse().ok())
+            .collect();
         // The timeout is long because a busy host responds late, whereas a closed port refuses
         // immediately.
-        let answers = |address: &&SocketAddr| TcpStream::connect_timeout(address, Duration::from_secs(10)).is_ok();
+        let answers = |address: &&SocketAddr| {
+            TcpStream::connect_timeout(address, Duration::from_secs(10)).is_ok()
+        };
         let (mut least, mut looks) = (count, 0);
         std::thread::scope(|scope| {
             let working = scope.spawn(work);
@@ -456,8 +507,14 @@ impl Hosts {
     /// If the command fails.
     pub fn sh(&self, index: usize, line: &str) -> String {
         match self.run(index, line) {
-            Ok(output) if output.status.success() => String::from_utf8_lossy(&output.stdout).into_owned(),
-            Ok(output) => panic!("node-{index}: `{line}`: {}: {}", output.status, String::from_utf8_lossy(&output.stderr)),
+            Ok(output) if output.status.success() => {
+                String::from_utf8_lossy(&output.stdout).into_owned()
+            }
+            Ok(output) => panic!(
+                "node-{index}: `{line}`: {}: {}",
+                output.status,
+                String::from_utf8_lossy(&output.stderr)
+            ),
             Err(error) => panic!("ssh: {error}"),
         }
     }
@@ -476,7 +533,8 @@ impl Hosts {
             self.known_hosts().display()
         );
         for machine in &self.machines {
-            text += &format!("    {}:\n      ansible_host: {}\n", machine.node(), machine.address());
+            text +=
+                &format!("    {}:\n      ansible_host: {}\n", machine.node(), machine.address());
         }
         text
     }
@@ -485,7 +543,8 @@ impl Hosts {
         let public = image::host_key(lower)?;
         let addresses: Vec<String> = self.machines.iter().map(Machine::address).collect();
         let known = self.known_hosts();
-        std::fs::write(&known, format!("{} {public}\n", addresses.join(","))).map_err(io(&known))?;
+        std::fs::write(&known, format!("{} {public}\n", addresses.join(",")))
+            .map_err(io(&known))?;
         let folder = self.number.folder.display();
         let mut config = String::new();
         for machine in &self.machines {

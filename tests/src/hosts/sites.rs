@@ -13,10 +13,14 @@ impl Hosts {
     /// # Errors
     /// If the filter cannot be installed.
     pub fn part(&self, count: usize, open: &str) -> Result<Sites<'_>, Error> {
-        let list = |from: usize, to: usize| (from..to).map(|index| self.address(index)).collect::<Vec<_>>().join(", ");
+        let list = |from: usize, to: usize| {
+            (from..to).map(|index| self.address(index)).collect::<Vec<_>>().join(", ")
+        };
         let (one, other) = (list(0, count), list(count, self.count()));
         let refuse = |from: &str, to: &str| {
-            format!("    ip saddr {{ {from} }} ip daddr {{ {to} }} tcp flags & (syn | ack) == syn tcp dport != {{ {open} }} drop\n")
+            format!(
+                "    ip saddr {{ {from} }} ip daddr {{ {to} }} tcp flags & (syn | ack) == syn tcp dport != {{ {open} }} drop\n"
+            )
         };
         let rules = format!(
             "table bridge {} {{\n  chain between {{\n    type filter hook forward priority 0\n{}{}  }}\n  chain here {{\n    \
@@ -45,7 +49,8 @@ impl Hosts {
 
     /// Runs a host's `nft` binary in this machine's network namespace.
     fn nft(&self, args: &[&str]) -> Result<(), Error> {
-        call("chroot", &[&[&*self.root(0).to_string_lossy(), "/usr/sbin/nft"], args].concat()).map(drop)
+        call("chroot", &[&[&*self.root(0).to_string_lossy(), "/usr/sbin/nft"], args].concat())
+            .map(drop)
     }
 }
 

@@ -26,7 +26,10 @@ pub struct Request {
 }
 
 /// Serves requests forever. `answer` returns the status and the JSON body.
-pub fn serve(listener: &TcpListener, answer: impl Fn(&Request) -> (u16, Value) + Send + Sync + 'static) {
+pub fn serve(
+    listener: &TcpListener,
+    answer: impl Fn(&Request) -> (u16, Value) + Send + Sync + 'static,
+) {
     let answer = Arc::new(answer);
     for stream in listener.incoming().flatten() {
         let answer = Arc::clone(&answer);

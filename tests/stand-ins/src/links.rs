@@ -104,7 +104,8 @@ impl<I: Identity> Links<I> {
         let challenge = hex(&random::<32>().map_err(words)?);
         send(&mut writer, &json!({"challenge": challenge}))?;
         let theirs = receive(&mut reader)?;
-        let theirs = theirs["challenge"].as_str().filter(|c| c.len() == 64).ok_or("it sent no challenge")?;
+        let theirs =
+            theirs["challenge"].as_str().filter(|c| c.len() == 64).ok_or("it sent no challenge")?;
         send(&mut writer, &self.identity.proof(theirs))?;
         let id = self.identity.check(&receive(&mut reader)?, &challenge)?;
         if let Some(expected) = expected.filter(|e| *e != id) {
@@ -170,7 +171,8 @@ impl Drop for Live<'_> {
 /// # Errors
 /// If the address does not resolve or the connection fails.
 pub fn dial(address: &str) -> Result<TcpStream, String> {
-    let found = address.to_socket_addrs().map_err(|e| e.to_string())?.next().ok_or("no such address")?;
+    let found =
+        address.to_socket_addrs().map_err(|e| e.to_string())?.next().ok_or("no such address")?;
     TcpStream::connect_timeout(&found, PEER_TIMEOUT).map_err(|e| e.to_string())
 }
 

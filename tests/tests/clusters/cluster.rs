@@ -18,10 +18,12 @@ const OWN: [&str; 3] = ["root/.cache", "home/ubuntu/.cache", "var/lib/engine"];
 /// A typical strict packet filter, which allows only ssh.
 const FILTER: &str = "#!/usr/sbin/nft -f\nflush ruleset\ntable inet filter {\n  chain input {\n    type filter hook input priority filter; policy drop;\n    ct state established,related accept\n    iif lo accept\n    icmp type echo-request accept\n    tcp dport 22 accept\n  }\n}\n";
 
-/// Writes an inventory that makes SSH to `host` fail at once, and returns its path for a second `-i`.
+/// Writes an inventory that makes SSH to `host` fail at once, and returns its path for a second
+/// `-i`.
 pub(crate) fn unreachable_inventory(checkout: &Checkout, host: &str) -> String {
     let path = checkout.path(format!("unreachable-{host}.yaml"));
-    std::fs::write(&path, format!("all:\n  hosts:\n    {host}: {{ansible_user: no-such-user}}\n")).unwrap();
+    std::fs::write(&path, format!("all:\n  hosts:\n    {host}: {{ansible_user: no-such-user}}\n"))
+        .unwrap();
     path.display().to_string()
 }
 
@@ -29,8 +31,15 @@ pub(crate) fn unreachable_inventory(checkout: &Checkout, host: &str) -> String {
 #[track_caller]
 pub(crate) fn expect_refused(plan: &Run, host: &str, message: &str) {
     let output = format!("{}{}", plan.out, plan.err);
-    assert!(plan.code >= 3 && output.contains(message), "exit code {}, expected `{message}`:\n{output}", plan.code);
-    assert!(plan.resources(host).iter().all(|line| line.starts_with("x ")), "{host} would change:\n{output}");
+    assert!(
+        plan.code >= 3 && output.contains(message),
+        "exit code {}, expected `{message}`:\n{output}",
+        plan.code
+    );
+    assert!(
+        plan.resources(host).iter().all(|line| line.starts_with("x ")),
+        "{host} would change:\n{output}"
+    );
 }
 
 struct Cluster {
@@ -50,15 +59,28 @@ impl Cluster {
     }
 
     /// Like `write_inventory`, with a custom build, extra variables and private node addresses.
-    fn write_inventory_with(&self, count: usize, build: &Path, variables: &str, private: impl Fn(usize) -> String) {
+    fn write_inventory_with(
+        &self,
+        count: usize,
+        build: &Path,
+        variables: &str,
+        private: impl Fn(usize) -> String,
+    ) {
         let text = std::fs::read_to_string(repository().join("inventory/loom.yaml")).unwrap();
         let (head, _) = text.split_once("  hosts:\n").unwrap();
-        let mut text = head.replace("{{ inventory_dir }}/../loom", &build.to_string_lossy()) + variables;
+        let mut text =
+            head.replace("{{ inventory_dir }}/../loom", &build.to_string_lossy()) + variables;
         text += &format!("    ansible_ssh_private_key_file: {}\n", self.hosts.key().display());
-        text += &format!("    ansible_ssh_common_args: -o UserKnownHostsFile={}\n  hosts:\n", self.hosts.known_hosts().display());
+        text += &format!(
+            "    ansible_ssh_common_args: -o UserKnownHostsFile={}\n  hosts:\n",
+            self.hosts.known_hosts().display()
+        );
         for index in 0..count {
-            text +=
-                &format!("    loom-{index}:\n      ansible_host: {}\n      private_ip: {}\n", self.hosts.address(index), private(index));
+            text += &format!(
+                "    loom-{index}:\n      ansible_host: {}\n      private_ip: {}\n",
+                self.hosts.address(index),
+                private(index)
+            );
         }
         std::fs::write(self.inventory(), text).unwrap();
     }
@@ -82,8 +104,15 @@ impl Cluster {
     /// Saves a plan and applies it, using the README's commands.
     fn apply_as_reviewed(&self) {
         let readme = commands();
-        let lines: Vec<Vec<&str>> = readme.iter().filter_map(|c| engine_arguments(c)).filter(|a| a.contains(&"plan.json")).collect();
-        assert!(lines.iter().any(|args| args[0] == "apply"), "the README applies a saved plan: {lines:?}");
+        let lines: Vec<Vec<&str>> = readme
+            .iter()
+            .filter_map(|c| engine_arguments(c))
+            .filter(|a| a.contains(&"plan.json"))
+            .collect();
+        assert!(
+            lines.iter().any(|args| args[0] == "apply"),
+            "the README applies a saved plan: {lines:?}"
+        );
         for args in lines {
             self.engine(&args).expect(0);
         }
@@ -102,7 +131,8 @@ impl Cluster {
 
     /// Fetches a node's status from another host, through the packet filter.
     fn status(&self, index: usize, from: usize) -> Value {
-        let line = format!("curl -sS --max-time 5 http://{}:9999/status", self.hosts.address(index));
+        let line =
+            format!("curl -sS --max-time 5 http://{}:9999/status", self.hosts.address(index));
         serde_json::from_str(&self.hosts.sh(from, &line)).unwrap()
     }
 
@@ -117,8 +147,12 @@ impl Cluster {
                 let status = self.status(index, (index + 1) % count);
                 (status["peers"].as_array().unwrap().len() == count - 1).then_some(status)
             });
-            let status = status.unwrap_or_else(|| panic!("node-{index}: {}", self.status(index, index)));
-            assert_eq!((&status["validators"], &status["contract_validators"]), (&count.into(), &count.into()));
+            let status =
+                status.unwrap_or_else(|| panic!("node-{index}: {}", self.status(index, index)));
+            assert_eq!(
+                (&status["validators"], &status["contract_validators"]),
+                (&count.into(), &count.into())
+            );
             digests.push(status["genesis"].clone());
         }
         digests.dedup();
@@ -142,30 +176,48 @@ fn four_hosts_become_a_cluster_and_are_mended() {
     cluster.expect_unchanged(&before, "a plan changed it");
 
     let readme = commands();
-    let apply = readme.iter().filter_map(|c| engine_arguments(c)).find(|a| a[0] == "apply" && a.contains(&"inventory/loom.yaml"));
+    let apply = readme
+        .iter()
+        .filter_map(|c| engine_arguments(c))
+        .find(|a| a[0] == "apply" && a.contains(&"inventory/loom.yaml"));
     cluster.engine(&apply.expect("the README applies inventory/loom.yaml")).expect(0);
     cluster.expect_connected(4);
-    cluster.engine(&["apply", "--yes", "-i", "inventory/loom.yaml", "playbooks/loom/check.yaml"]).expect(0);
+    cluster
+        .engine(&["apply", "--yes", "-i", "inventory/loom.yaml", "playbooks/loom/check.yaml"])
+        .expect(0);
 
     let before = cluster.states();
     cluster.engine(&["apply", "--yes", "-i", "inventory/loom.yaml"]).expect(0);
     cluster.expect_unchanged(&before, "the second apply changed it");
     for args in readme.iter().filter_map(|c| engine_arguments(c)).filter(|a| {
-        ["plan", "check", "drift", "history"].contains(&a[0]) && a.contains(&"inventory/loom.yaml") && !a.contains(&"plan.json")
+        ["plan", "check", "drift", "history"].contains(&a[0])
+            && a.contains(&"inventory/loom.yaml")
+            && !a.contains(&"plan.json")
     }) {
         cluster.engine(&args).expect(0);
     }
     cluster.plan(0);
-    let runs: Vec<Vec<&str>> = readme.iter().filter_map(|c| engine_arguments(c)).filter(|args| args[0] == "run").collect();
+    let runs: Vec<Vec<&str>> =
+        readme.iter().filter_map(|c| engine_arguments(c)).filter(|args| args[0] == "run").collect();
     let said: String = runs.iter().map(|args| cluster.engine(args).expect(0).out.clone()).collect();
-    assert!(said.contains("loom-3 | CHANGED | rc=0") && said.contains('%') && said.contains("\"state\": \"started\""), "{said}");
+    assert!(
+        said.contains("loom-3 | CHANGED | rc=0")
+            && said.contains('%')
+            && said.contains("\"state\": \"started\""),
+        "{said}"
+    );
     cluster.expect_connected(4);
 
-    // With --limit, a node keeps all validators and peers. If another node cannot be read, nothing changes.
+    // With --limit, a node keeps all validators and peers. If another node cannot be read, nothing
+    // changes.
     cluster.plan_with(&["--limit", "loom-2"]).expect(0);
     cluster.hosts.sh(2, "rm /var/lib/loom/loom.yml /usr/local/bin/loom");
     let unreachable = unreachable_inventory(&cluster.checkout, "loom-0");
-    expect_refused(&cluster.plan_with(&["-i", &unreachable]), "loom-2", "cannot read the id and validator of loom-0");
+    expect_refused(
+        &cluster.plan_with(&["-i", &unreachable]),
+        "loom-2",
+        "cannot read the id and validator of loom-0",
+    );
     cluster.plan_with(&["--limit", "loom-2", "--out", "limited.json"]).expect(2);
     cluster.engine(&["apply", "limited.json"]).expect(0);
     cluster.plan(0);
@@ -173,22 +225,36 @@ fn four_hosts_become_a_cluster_and_are_mended() {
     // A killed service restarts automatically. Manual changes are reported and repaired.
     cluster.hosts.sh(2, "systemctl kill -s KILL loom");
     cluster.expect_connected(4);
-    cluster.hosts.sh(0, "systemctl stop loom && rm /etc/systemd/system/loom.service && systemctl daemon-reload");
-    cluster.hosts.sh(1, "sed -i 's/\"power\": \"10\"/\"power\": \"99\"/' /var/lib/loom/genesis.json");
-    let close =
-        "nft -a list chain inet filter input | sed -n 's/.*dport 9999 .*# handle //p' | xargs nft delete rule inet filter input handle";
+    cluster.hosts.sh(
+        0,
+        "systemctl stop loom && rm /etc/systemd/system/loom.service && systemctl daemon-reload",
+    );
+    cluster
+        .hosts
+        .sh(1, "sed -i 's/\"power\": \"10\"/\"power\": \"99\"/' /var/lib/loom/genesis.json");
+    let close = "nft -a list chain inet filter input | sed -n 's/.*dport 9999 .*# handle //p' | xargs nft delete rule inet filter input handle";
     cluster.hosts.sh(2, close);
     cluster.hosts.sh(3, "systemctl stop loom");
     let drift = cluster.engine(&["drift", "-b", "-i", "inventory/loom.yaml"]).expect(2);
     let of = |index: usize| drift.resources(&format!("loom-{index}")).join("\n");
-    for (index, what) in [(0, "loom.service"), (1, "/var/lib/loom/genesis.json"), (2, "9999"), (3, "loom.service")] {
+    for (index, what) in
+        [(0, "loom.service"), (1, "/var/lib/loom/genesis.json"), (2, "9999"), (3, "loom.service")]
+    {
         assert!(of(index).contains(what), "loom-{index}: {}", drift.out);
     }
     let plan = cluster.plan(2);
     let of = |index: usize| plan.resources(&format!("loom-{index}")).join("\n");
     assert!(of(0).contains("loom.service") && !of(0).contains("genesis.json"), "{}", plan.out);
-    assert!(of(1).contains("/var/lib/loom/genesis.json") && !of(1).contains("chaindata"), "{}", plan.out);
-    assert!(of(2).contains("9999") && !of(2).contains("46656") && !of(2).contains("loom.service"), "{}", plan.out);
+    assert!(
+        of(1).contains("/var/lib/loom/genesis.json") && !of(1).contains("chaindata"),
+        "{}",
+        plan.out
+    );
+    assert!(
+        of(2).contains("9999") && !of(2).contains("46656") && !of(2).contains("loom.service"),
+        "{}",
+        plan.out
+    );
     assert!(of(3).contains("loom.service") && !of(3).contains("genesis.json"), "{}", plan.out);
     cluster.apply_as_reviewed();
     cluster.expect_connected(4);
@@ -205,7 +271,11 @@ fn four_hosts_become_a_cluster_and_are_mended() {
     cluster.write_inventory(5);
     let plan = cluster.plan(2);
     for index in 0..5 {
-        assert!(!plan.resources(&format!("loom-{index}")).is_empty(), "loom-{index} has no changes:\n{}", plan.out);
+        assert!(
+            !plan.resources(&format!("loom-{index}")).is_empty(),
+            "loom-{index} has no changes:\n{}",
+            plan.out
+        );
     }
     cluster.apply_as_reviewed();
     cluster.expect_connected(5);
@@ -222,25 +292,52 @@ fn a_cluster_between_private_addresses_gets_another_build() {
     // Builds from the first guide take their peers as a positional argument.
     let old = "    loom_peers_option: \"\"\n";
     cluster.write_inventory_with(3, &built("loom"), old, private);
-    let apply = |code| cluster.engine(&["apply", "--yes", "-i", "inventory/loom.yaml"]).expect(code);
+    let apply =
+        |code| cluster.engine(&["apply", "--yes", "-i", "inventory/loom.yaml"]).expect(code);
     apply(0);
     cluster.expect_connected(3);
     for index in 0..3 {
-        let listening = cluster.hosts.sh(index, "ss -Htlnp | awk '/\"loom\"/ {sub(/.*:/, \"\", $4); print $4}' | sort -n | paste -sd,");
+        let listening = cluster.hosts.sh(
+            index,
+            "ss -Htlnp | awk '/\"loom\"/ {sub(/.*:/, \"\", $4); print $4}' | sort -n | paste -sd,",
+        );
         assert_eq!(listening.trim(), "9999,46656,46657,46658");
-        let called = cluster.hosts.sh(index, "ss -Htn state established dport = :46656 | awk '{print $4}'");
-        assert!(called.lines().count() == 2 && called.lines().all(|peer| peer.starts_with("10.99.0.")), "{called}");
-        assert!(cluster.hosts.sh(index, "cat /proc/$(systemctl show -P MainPID loom)/cmdline | tr '\\0' ' '").contains(" run tcp://"));
+        let called =
+            cluster.hosts.sh(index, "ss -Htn state established dport = :46656 | awk '{print $4}'");
+        assert!(
+            called.lines().count() == 2 && called.lines().all(|peer| peer.starts_with("10.99.0.")),
+            "{called}"
+        );
+        assert!(
+            cluster
+                .hosts
+                .sh(index, "cat /proc/$(systemctl show -P MainPID loom)/cmdline | tr '\\0' ' '")
+                .contains(" run tcp://")
+        );
     }
 
     // Repeating the guide's manual steps loses nothing.
-    assert!(!cluster.hosts.run(0, "cd /var/lib/loom && runuser -u loom -- loom init").unwrap().status.success());
-    cluster.hosts.sh(1, "cd /var/lib/loom && cp genesis.json genesis.json.own && chown loom: genesis.json.own");
+    assert!(
+        !cluster
+            .hosts
+            .run(0, "cd /var/lib/loom && runuser -u loom -- loom init")
+            .unwrap()
+            .status
+            .success()
+    );
+    cluster.hosts.sh(
+        1,
+        "cd /var/lib/loom && cp genesis.json genesis.json.own && chown loom: genesis.json.own",
+    );
     cluster.plan(0);
 
     // A new build is rolled out one node at a time, while the others keep serving.
     let build = cluster.checkout.path("loom-2");
-    std::fs::write(&build, [std::fs::read(built("loom")).unwrap(), b"another build".to_vec()].concat()).unwrap();
+    std::fs::write(
+        &build,
+        [std::fs::read(built("loom")).unwrap(), b"another build".to_vec()].concat(),
+    )
+    .unwrap();
     cluster.write_inventory_with(3, &build, old, private);
     let (least, looks) = cluster.hosts.answering_while(3, 9999, || drop(apply(0)));
     assert!(least >= 2 && looks > 10, "only {least} nodes answered at a time, of {looks} looks");
@@ -252,8 +349,19 @@ fn a_cluster_between_private_addresses_gets_another_build() {
     cluster.plan(0);
 
     // Remove everything, then create a single-host cluster.
-    cluster.engine(&["apply", "--yes", "-i", "inventory/loom.yaml", "-e", "loom_state=absent"]).expect(0);
-    cluster.engine(&["plan", "--detailed-exitcode", "-i", "inventory/loom.yaml", "-e", "loom_state=absent"]).expect(0);
+    cluster
+        .engine(&["apply", "--yes", "-i", "inventory/loom.yaml", "-e", "loom_state=absent"])
+        .expect(0);
+    cluster
+        .engine(&[
+            "plan",
+            "--detailed-exitcode",
+            "-i",
+            "inventory/loom.yaml",
+            "-e",
+            "loom_state=absent",
+        ])
+        .expect(0);
     cluster.write_inventory(1);
     apply(0);
     let status = cluster.status(0, 1);
@@ -270,7 +378,9 @@ fn removing_one_local_node_keeps_the_keys_of_the_others() {
         std::fs::write(root.join(node).join("nodekey"), node).unwrap();
     }
     let remove = |more: &[&str]| {
-        let args = [&["apply", "--yes", "-i", "inventory/local.yaml", "-e", "loom_state=absent"], more].concat();
+        let args =
+            [&["apply", "--yes", "-i", "inventory/local.yaml", "-e", "loom_state=absent"], more]
+                .concat();
         Program::engine(args, &checkout.home(), &checkout.root()).run().expect(0);
     };
     remove(&["--limit", "loom-1"]);
@@ -282,7 +392,8 @@ fn removing_one_local_node_keeps_the_keys_of_the_others() {
 
 /// The hosts that run workers, with their bus names and sites. Each site is a network of four
 /// hosts.
-const WORKERS: [(usize, &str, &str); 4] = [(0, "west-1", "west"), (1, "west-2", "west"), (4, "east-1", "east"), (5, "east-2", "east")];
+const WORKERS: [(usize, &str, &str); 4] =
+    [(0, "west-1", "west"), (1, "west-2", "west"), (4, "east-1", "east"), (5, "east-2", "east")];
 
 #[test]
 fn a_cluster_that_only_workers_reach_is_applied_as_by_ssh() {
@@ -293,7 +404,10 @@ fn a_cluster_that_only_workers_reach_is_applied_as_by_ssh() {
     cluster.write_inventory(8);
     let mut inventory = std::fs::read_to_string(cluster.inventory()).unwrap();
     for index in 0..8 {
-        let (name, site) = (format!("    loom-{index}:\n"), WORKERS.iter().find(|(at, ..)| at / 4 == index / 4).unwrap().2);
+        let (name, site) = (
+            format!("    loom-{index}:\n"),
+            WORKERS.iter().find(|(at, ..)| at / 4 == index / 4).unwrap().2,
+        );
         inventory = inventory.replace(&name, &format!("{name}      engine_site: {site}\n"));
     }
     std::fs::write(cluster.inventory(), inventory).unwrap();
@@ -309,9 +423,14 @@ fn a_cluster_that_only_workers_reach_is_applied_as_by_ssh() {
         let folder = hosts.root(at).join("srv/bus");
         std::fs::create_dir(&folder).unwrap();
         for file in ["key", "controllers"] {
-            std::fs::copy(bus.path(name).join(".config/engine/bus").join(file), folder.join(file)).unwrap();
+            std::fs::copy(bus.path(name).join(".config/engine/bus").join(file), folder.join(file))
+                .unwrap();
         }
-        let line = format!("{} worker --bus {} --bus-folder /srv/bus --name {name} --site {site}", built("engine").display(), bus.url());
+        let line = format!(
+            "{} worker --bus {} --bus-folder /srv/bus --name {name} --site {site}",
+            built("engine").display(),
+            bus.url()
+        );
         hosts.sh(at, &format!("systemd-run --quiet --unit=worker {line}"));
     }
 
@@ -320,7 +439,8 @@ fn a_cluster_that_only_workers_reach_is_applied_as_by_ssh() {
     let direct = cluster.engine(&["plan", "-i", "inventory/loom.yaml"]).expect(4);
     assert!(direct.err.contains("loom-7"), "{}", direct.err);
     let (url, folder) = (bus.url(), bus.path("desk/.config/engine/bus"));
-    let over = ["--bus", &url, "--bus-folder", folder.to_str().unwrap(), "-i", "inventory/loom.yaml"];
+    let over =
+        ["--bus", &url, "--bus-folder", folder.to_str().unwrap(), "-i", "inventory/loom.yaml"];
     let tasks = repository().join("tests/benchmark/site.yaml");
     let tasks = ["-b", tasks.to_str().unwrap()];
     cluster.engine(&[&["apply", "--yes"], &over[..]].concat()).expect(0);
@@ -330,5 +450,9 @@ fn a_cluster_that_only_workers_reach_is_applied_as_by_ssh() {
     // A plan over ssh finds nothing left to do.
     drop(sites);
     cluster.plan(0);
-    cluster.engine(&[&["plan", "--detailed-exitcode", "-i", "inventory/loom.yaml"], &tasks[..]].concat()).expect(0);
+    cluster
+        .engine(
+            &[&["plan", "--detailed-exitcode", "-i", "inventory/loom.yaml"], &tasks[..]].concat(),
+        )
+        .expect(0);
 }

@@ -6,7 +6,10 @@ use tests::tasks::Bench;
 
 /// Returns the response of a container's web server.
 fn said(bench: &Bench, port: u16) -> String {
-    let ask = || Some(bench.sh(&format!("curl -s --max-time 2 localhost:{port}/word || true"))).filter(|said| !said.is_empty());
+    let ask = || {
+        Some(bench.sh(&format!("curl -s --max-time 2 localhost:{port}/word || true")))
+            .filter(|said| !said.is_empty())
+    };
     soon(ask).unwrap_or_default()
 }
 
@@ -36,21 +39,28 @@ fn containers_and_services_come_change_and_go() {
     };
     bench.settles(&container("one"));
     assert_eq!(said(&bench, 8000), "one");
-    let limits =
-        "docker inspect -f '{{.HostConfig.Memory}} {{.HostConfig.RestartPolicy.Name}} {{.NetworkSettings.Networks.back.IPAddress}}' web";
+    let limits = "docker inspect -f '{{.HostConfig.Memory}} {{.HostConfig.RestartPolicy.Name}} {{.NetworkSettings.Networks.back.IPAddress}}' web";
     assert_eq!(bench.sh(limits), "67108864 always 172.40.0.9");
     // A new environment recreates the container; the volume keeps its content.
     let before = bench.sh("docker inspect -f '{{.Id}}' web");
     assert!(bench.settles(&container("two")).out.contains("WORD"));
     assert_ne!(bench.sh("docker inspect -f '{{.Id}}' web"), before);
     assert_eq!(said(&bench, 8000), "one");
-    bench.engine(&["apply", "--yes"], "- docker_container_exec: {container: web, command: sh -c 'echo three >/data/word'}\n").expect(0);
+    bench
+        .engine(
+            &["apply", "--yes"],
+            "- docker_container_exec: {container: web, command: sh -c 'echo three >/data/word'}\n",
+        )
+        .expect(0);
     assert_eq!(said(&bench, 8000), "three");
     bench.settles("- docker_container: {name: web, state: stopped}\n");
     bench.settles(
         "- docker_container: {name: web, state: absent}\n- docker_network: {name: back, state: absent}\n- docker_volume: {name: data, state: absent}\n",
     );
-    assert_eq!(bench.sh("docker ps -aq; docker volume ls -q; docker network ls -q -f name=back"), "");
+    assert_eq!(
+        bench.sh("docker ps -aq; docker volume ls -q; docker network ls -q -f name=back"),
+        ""
+    );
 
     let swarm = |word: &str, replicas: u8| {
         format!(
@@ -78,7 +88,10 @@ fn containers_and_services_come_change_and_go() {
     bench.settles(&swarm("one", 1));
     assert_eq!(said(&bench, 8001), "one");
     bench.settles(&swarm("two", 1));
-    assert!(soon(|| (said(&bench, 8001) == "two").then_some(())).is_some(), "the service has the old configuration");
+    assert!(
+        soon(|| (said(&bench, 8001) == "two").then_some(())).is_some(),
+        "the service has the old configuration"
+    );
     bench.settles("- docker_swarm_service: {name: web, state: absent}\n- docker_secret: {name: key, state: absent}\n");
 
     let stack = |replicas: u8| {
@@ -164,7 +177,9 @@ fn an_engine_is_reached_with_certificates() {
     // The Docker CLI connects with the same options or through a context. It can verify only the
     // address, not another host name.
     let far = "host=tcp://127.0.0.1:2376,skip-tls-verify=true,ca=/etc/docker/ca.pem,cert=/etc/docker/client.pem,key=/etc/docker/client.key";
-    bench.sh(&format!("docker swarm init --advertise-addr 127.0.0.1; docker context create far --docker '{far}'"));
+    bench.sh(&format!(
+        "docker swarm init --advertise-addr 127.0.0.1; docker context create far --docker '{far}'"
+    ));
     let stack = |replicas: u8, place: &str| {
         format!(
             r#"
@@ -179,7 +194,10 @@ fn an_engine_is_reached_with_certificates() {
     let login = "{docker_host: \"tcp://127.0.0.1:2376\", tls: true, ca_path: /etc/docker/ca.pem, client_cert: /etc/docker/client.pem, client_key: /etc/docker/client.key}";
     bench.settles(&stack(1, &format!("<<: {login}")));
     bench.settles(&stack(2, "cli_context: far"));
-    assert_eq!(bench.sh("docker service inspect -f '{{.Spec.Mode.Replicated.Replicas}}' shop_web"), "2");
+    assert_eq!(
+        bench.sh("docker service inspect -f '{{.Spec.Mode.Replicated.Replicas}}' shop_web"),
+        "2"
+    );
 }
 
 #[test]
@@ -204,7 +222,9 @@ fn databases_let_in_whom_they_should() {
     };
     bench.settles(&tasks("first", "SELECT"));
     let ask = |user: &str, password: &str, sql: &str| {
-        bench.sh(&format!("PGPASSWORD={password} psql -h 127.0.0.1 -U {user} shop -Atqc \"{sql}\" 2>&1 || true"))
+        bench.sh(&format!(
+            "PGPASSWORD={password} psql -h 127.0.0.1 -U {user} shop -Atqc \"{sql}\" 2>&1 || true"
+        ))
     };
     let table = r#"
 - postgresql_query:
@@ -217,7 +237,10 @@ fn databases_let_in_whom_they_should() {
       - INSERT INTO sales.things VALUES (1, 'thing') ON CONFLICT DO NOTHING
 "#;
     bench.engine(&["apply", "--yes"], table).expect(0);
-    assert_eq!(ask("reader", "first", "SELECT name, current_setting('work_mem') FROM sales.things"), "thing|8MB");
+    assert_eq!(
+        ask("reader", "first", "SELECT name, current_setting('work_mem') FROM sales.things"),
+        "thing|8MB"
+    );
     assert!(ask("reader", "first", "DELETE FROM sales.things").contains("permission denied"));
 
     // Change the password, and grant more privileges on existing tables.

@@ -22,15 +22,23 @@ impl Chain {
     }
 
     fn write_inventory(&self, count: usize) {
-        let head = self.system.sample().replace("{{ inventory_dir }}/../ethereumjs.tar.gz", &self.client.to_string_lossy());
-        let account = |index| if index == 0 { format!("      ethereum_account: {ACCOUNT}\n") } else { String::new() };
+        let head = self
+            .system
+            .sample()
+            .replace("{{ inventory_dir }}/../ethereumjs.tar.gz", &self.client.to_string_lossy());
+        let account = |index| {
+            if index == 0 { format!("      ethereum_account: {ACCOUNT}\n") } else { String::new() }
+        };
         self.system.write_inventory(&head, count, account);
     }
 
     fn ask(&self, index: usize, method: &str, params: &Value) -> Value {
         let body = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params});
-        let line = format!("curl -sS --max-time 8 -H 'Content-Type: application/json' -d '{body}' http://127.0.0.1:8545");
-        serde_json::from_str::<Value>(&self.system.hosts.sh(index, &line)).unwrap()["result"].clone()
+        let line = format!(
+            "curl -sS --max-time 8 -H 'Content-Type: application/json' -d '{body}' http://127.0.0.1:8545"
+        );
+        serde_json::from_str::<Value>(&self.system.hosts.sh(index, &line)).unwrap()["result"]
+            .clone()
     }
 
     /// Asserts that `count` nodes are fully connected and agree on the genesis block and on the
@@ -39,20 +47,33 @@ impl Chain {
     fn expect_one_chain(&self, count: usize) {
         self.system.check(&[]);
         let others = format!("{:#x}", count - 1);
-        let of_all = |method: &str, params: &Value| (0..count).map(|index| self.ask(index, method, params)).collect::<Vec<Value>>();
+        let of_all = |method: &str, params: &Value| {
+            (0..count).map(|index| self.ask(index, method, params)).collect::<Vec<Value>>()
+        };
         // After a partition, nodes need time to reconnect and to agree on the latest block.
         let agree = || {
             let heights = of_all("eth_blockNumber", &json!([]));
-            let common = heights.iter().map(|height| u64::from_str_radix(&height.as_str().unwrap()[2..], 16).unwrap()).min().unwrap();
+            let common = heights
+                .iter()
+                .map(|height| u64::from_str_radix(&height.as_str().unwrap()[2..], 16).unwrap())
+                .min()
+                .unwrap();
             let same = |number: u64| {
-                let blocks = of_all("eth_getBlockByNumber", &json!([format!("{number:#x}"), false]));
-                blocks[0]["hash"].is_string() && blocks.iter().all(|block| block["hash"] == blocks[0]["hash"])
+                let blocks =
+                    of_all("eth_getBlockByNumber", &json!([format!("{number:#x}"), false]));
+                blocks[0]["hash"].is_string()
+                    && blocks.iter().all(|block| block["hash"] == blocks[0]["hash"])
             };
             let all = of_all("net_peerCount", &json!([])).iter().all(|peers| *peers == others);
             (common > 0 && same(0) && same(common) && all).then_some(())
         };
         let agreed = (0..9).any(|_| soon(agree).is_some());
-        assert!(agreed, "{:?} {:?}", of_all("eth_blockNumber", &json!([])), of_all("net_peerCount", &json!([])));
+        assert!(
+            agreed,
+            "{:?} {:?}",
+            of_all("eth_blockNumber", &json!([])),
+            of_all("net_peerCount", &json!([]))
+        );
     }
 }
 
@@ -62,7 +83,11 @@ fn three_hosts_seal_one_chain() {
     let hosts = &chain.system.hosts;
     chain.write_inventory(3);
     chain.system.plan(&[], 2);
-    expect_refused(&chain.system.plan(&["--limit", "ethereum-1"], 3), "ethereum-1", "genesis of ethereum-0, ethereum-2");
+    expect_refused(
+        &chain.system.plan(&["--limit", "ethereum-1"], 3),
+        "ethereum-1",
+        "genesis of ethereum-0, ethereum-2",
+    );
     chain.system.settle(&[]);
     chain.expect_one_chain(3);
     let genesis = hosts.sh(1, "cat /var/lib/ethereum/genesis.json");
@@ -70,11 +95,20 @@ fn three_hosts_seal_one_chain() {
 
     // Every node seals blocks in turn. If one is disconnected, the others continue, and it catches
     // up later.
-    let sealed = |index| hosts.sh(index, "journalctl -u ethereum -o cat | grep -c 'Sealed block' || true").trim() != "0";
+    let sealed = |index| {
+        hosts.sh(index, "journalctl -u ethereum -o cat | grep -c 'Sealed block' || true").trim()
+            != "0"
+    };
     let all_sealed = || (0..3).all(sealed).then_some(());
     assert!(soon(all_sealed).or_else(|| soon(all_sealed)).is_some(), "a node never seals");
     hosts.unplug(2).unwrap();
-    let height = || chain.ask(0, "eth_blockNumber", &json!([])).as_str().map(|hex| u64::from_str_radix(&hex[2..], 16).unwrap()).unwrap();
+    let height = || {
+        chain
+            .ask(0, "eth_blockNumber", &json!([]))
+            .as_str()
+            .map(|hex| u64::from_str_radix(&hex[2..], 16).unwrap())
+            .unwrap()
+    };
     let before = height();
     let later = || (height() > before + 2).then_some(());
     assert!((0..6).any(|_| soon(later).is_some()), "the chain stands still without one of three");
@@ -88,17 +122,26 @@ fn three_hosts_seal_one_chain() {
     assert_eq!(hosts.sh(0, &format!("bash -c '{keys}'")), before);
     chain.system.plan(&[], 0);
 
-    // With --limit, a node keeps its peers and gets the genesis of the others. If another node cannot be read, nothing changes.
+    // With --limit, a node keeps its peers and gets the genesis of the others. If another node
+    // cannot be read, nothing changes.
     chain.system.plan(&["--limit", "ethereum-1"], 0);
     hosts.sh(1, "mv /var/lib/ethereum/genesis.json /root/");
     let unreachable = unreachable_inventory(&chain.system.checkout, "ethereum-0");
-    expect_refused(&chain.system.engine(&["plan"], "site.yaml", &["-i", &unreachable]), "ethereum-1", "genesis of ethereum-0");
+    expect_refused(
+        &chain.system.engine(&["plan"], "site.yaml", &["-i", &unreachable]),
+        "ethereum-1",
+        "genesis of ethereum-0",
+    );
     chain.system.engine(&["apply", "--yes"], "site.yaml", &["--limit", "ethereum-1"]).expect(0);
     assert_eq!(hosts.sh(1, "cat /var/lib/ethereum/genesis.json"), genesis);
 
     // A killed service restarts automatically. A stopped one is reported and repaired.
     hosts.sh(1, "systemctl kill -s KILL ethereum");
-    assert!(soon(|| (hosts.sh(1, "systemctl is-active ethereum || true").trim() == "active").then_some(())).is_some());
+    assert!(
+        soon(|| (hosts.sh(1, "systemctl is-active ethereum || true").trim() == "active")
+            .then_some(()))
+        .is_some()
+    );
     hosts.sh(2, "systemctl kill -s KILL ethereum; systemctl stop ethereum");
     let drift = chain.system.engine(&["drift", "-b"], "", &[]).expect(2);
     assert!(drift.resources("ethereum-2").join("\n").contains("ethereum.service"), "{}", drift.out);
@@ -112,8 +155,15 @@ fn three_hosts_seal_one_chain() {
     chain.write_inventory(4);
     chain.system.settle(&[]);
     chain.expect_one_chain(4);
-    assert_eq!(chain.ask(0, "eth_getBlockByNumber", &json!(["0x1", false]))["hash"], first, "the chain began anew");
-    assert!((0..4).all(|index| hosts.sh(index, "cat /var/lib/ethereum/genesis.json") == genesis), "the genesis changed");
+    assert_eq!(
+        chain.ask(0, "eth_getBlockByNumber", &json!(["0x1", false]))["hash"],
+        first,
+        "the chain began anew"
+    );
+    assert!(
+        (0..4).all(|index| hosts.sh(index, "cat /var/lib/ethereum/genesis.json") == genesis),
+        "the genesis changed"
+    );
 
     chain.system.settle(&["-e", "ethereum_state=absent"]);
     for index in 0..4 {

@@ -39,18 +39,36 @@ impl Api {
 
     fn send(&self, method: &str, path: &str, media: &str, body: &Value) -> Value {
         let mut curl = Command::new("curl");
-        curl.args(["-sSk", "--max-time", "10", "-X", method, "-H", &format!("Content-Type: {media}"), "-H"]);
-        curl.arg(format!("Authorization: Bearer {}", self.token)).arg(format!("{}{path}", self.url));
+        curl.args([
+            "-sSk",
+            "--max-time",
+            "10",
+            "-X",
+            method,
+            "-H",
+            &format!("Content-Type: {media}"),
+            "-H",
+        ]);
+        curl.arg(format!("Authorization: Bearer {}", self.token))
+            .arg(format!("{}{path}", self.url));
         if !body.is_null() {
             curl.arg("-d").arg(body.to_string());
         }
         let output = curl.output().unwrap();
-        assert!(output.status.success(), "{method} {path}: {}", String::from_utf8_lossy(&output.stderr));
+        assert!(
+            output.status.success(),
+            "{method} {path}: {}",
+            String::from_utf8_lossy(&output.stderr)
+        );
         serde_json::from_slice(&output.stdout).unwrap()
     }
 
     fn nodes(&self, environment: &str) -> Value {
-        self.ask("GET", &format!("/apis/apps/v1/namespaces/geth-{environment}/statefulsets/geth"), &Value::Null)
+        self.ask(
+            "GET",
+            &format!("/apis/apps/v1/namespaces/geth-{environment}/statefulsets/geth"),
+            &Value::Null,
+        )
     }
 
     /// Acts as the controller manager by reporting the nodes as ready.
@@ -60,15 +78,17 @@ impl Api {
             let (count, seen) = (&nodes["spec"]["replicas"], &nodes["metadata"]["generation"]);
             let status = json!({"replicas": count, "readyReplicas": count, "updatedReplicas": count, "observedGeneration": seen});
             if count.is_u64() && nodes["status"]["observedGeneration"] != *seen {
-                let path = format!("/apis/apps/v1/namespaces/geth-{environment}/statefulsets/geth/status");
+                let path =
+                    format!("/apis/apps/v1/namespaces/geth-{environment}/statefulsets/geth/status");
                 self.ask("PATCH", &path, &json!({"status": status}));
             }
             // An API server alone does not finalize a terminating namespace either.
             let path = format!("/api/v1/namespaces/geth-{environment}");
             let namespace = self.ask("GET", &path, &Value::Null);
-            if namespace["metadata"]["deletionTimestamp"].is_string() && namespace["spec"]["finalizers"].is_array() {
-                let emptied =
-                    json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": format!("geth-{environment}")}, "spec": {}});
+            if namespace["metadata"]["deletionTimestamp"].is_string()
+                && namespace["spec"]["finalizers"].is_array()
+            {
+                let emptied = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": format!("geth-{environment}")}, "spec": {}});
                 self.send("PUT", &format!("{path}/finalize"), "application/json", &emptied);
             }
         }
@@ -83,10 +103,13 @@ struct Environments {
 
 impl Environments {
     fn new() -> Environments {
-        let given = std::env::var("ENGINE_KUBERNETES").unwrap_or_else(|_| format!("{} t0ken", kubernetes::start()));
+        let given = std::env::var("ENGINE_KUBERNETES")
+            .unwrap_or_else(|_| format!("{} t0ken", kubernetes::start()));
         let (url, token) = given.split_once(' ').expect("ENGINE_KUBERNETES is `URL TOKEN`");
-        let (api, checkout) = (Api { url: url.to_owned(), token: token.to_owned() }, Checkout::new());
-        let contexts = ["test", "production"].map(|name| json!({"name": name, "context": {"cluster": "c", "user": "u"}}));
+        let (api, checkout) =
+            (Api { url: url.to_owned(), token: token.to_owned() }, Checkout::new());
+        let contexts = ["test", "production"]
+            .map(|name| json!({"name": name, "context": {"cluster": "c", "user": "u"}}));
         let config = json!({"apiVersion": "v1", "kind": "Config", "contexts": contexts, "users": [{"name": "u", "user": {"token": token}}],
             "clusters": [{"name": "c", "cluster": {"server": url, "insecure-skip-tls-verify": true}}]});
         std::fs::create_dir(checkout.home().join(".kube")).unwrap();
@@ -103,10 +126,18 @@ impl Environments {
     }
 
     fn engine(&self, command: &[&str], environment: &str, playbook: &str, more: &[&str]) -> Run {
-        let (inventory, path) = (format!("inventory/geth/{environment}.yaml"), format!("playbooks/geth/{playbook}"));
+        let (inventory, path) =
+            (format!("inventory/geth/{environment}.yaml"), format!("playbooks/geth/{playbook}"));
         let args = [command, &["-i", &inventory, &path], more].concat();
-        let run = Program::engine(args, &self.checkout.home(), &self.checkout.root()).with("GETH_JWT", JWT).run();
-        assert!(!run.out.contains(&JWT[..12]) && !run.err.contains(&JWT[..12]), "the secret shows:\n{}\n{}", run.out, run.err);
+        let run = Program::engine(args, &self.checkout.home(), &self.checkout.root())
+            .with("GETH_JWT", JWT)
+            .run();
+        assert!(
+            !run.out.contains(&JWT[..12]) && !run.err.contains(&JWT[..12]),
+            "the secret shows:\n{}\n{}",
+            run.out,
+            run.err
+        );
         run
     }
 
@@ -139,24 +170,51 @@ fn five_environments_from_one_playbook() {
         all.settle(environment, &[]);
         all.engine(&["apply", "--yes"], environment, "check.yaml", &[]).expect(0);
         let nodes = all.api.nodes(environment);
-        let claim = &nodes["spec"]["volumeClaimTemplates"][0]["spec"]["resources"]["requests"]["storage"];
-        let rpc = all.api.ask("GET", &format!("/api/v1/namespaces/geth-{environment}/services/geth-rpc"), &Value::Null);
-        assert_eq!((&nodes["spec"]["replicas"], claim, &rpc["spec"]["type"]), (&json!(count), &json!(disk), &json!(service)));
+        let claim =
+            &nodes["spec"]["volumeClaimTemplates"][0]["spec"]["resources"]["requests"]["storage"];
+        let rpc = all.api.ask(
+            "GET",
+            &format!("/api/v1/namespaces/geth-{environment}/services/geth-rpc"),
+            &Value::Null,
+        );
+        assert_eq!(
+            (&nodes["spec"]["replicas"], claim, &rpc["spec"]["type"]),
+            (&json!(count), &json!(disk), &json!(service))
+        );
     }
 
     // Changes are shown field by field, and other managers' fields are kept.
     let path = "/apis/apps/v1/namespaces/geth-qa/statefulsets/geth?fieldManager=somebody";
-    all.api.ask("PATCH", path, &json!({"metadata": {"annotations": {"theirs": "stays"}}, "spec": {"replicas": 5}}));
+    all.api.ask(
+        "PATCH",
+        path,
+        &json!({"metadata": {"annotations": {"theirs": "stays"}}, "spec": {"replicas": 5}}),
+    );
     let plan = all.plan("qa", &["-e", "geth_memory=12Gi"], 2);
-    let changes = ["spec.replicas", "spec.template.spec.containers[geth].resources.limits.memory", "8Gi -> 12Gi"];
-    assert!(changes.iter().all(|change| plan.out.contains(change)) && !plan.out.contains("theirs"), "{}", plan.out);
+    let changes = [
+        "spec.replicas",
+        "spec.template.spec.containers[geth].resources.limits.memory",
+        "8Gi -> 12Gi",
+    ];
+    assert!(
+        changes.iter().all(|change| plan.out.contains(change)) && !plan.out.contains("theirs"),
+        "{}",
+        plan.out
+    );
     assert_eq!(plan.resources("qa").len(), 1, "{}", plan.out);
     all.settle("qa", &["-e", "geth_memory=12Gi"]);
     let nodes = all.api.nodes("qa");
-    assert_eq!((&nodes["spec"]["replicas"], &nodes["metadata"]["annotations"]["theirs"]), (&json!(2), &json!("stays")));
+    assert_eq!(
+        (&nodes["spec"]["replicas"], &nodes["metadata"]["annotations"]["theirs"]),
+        (&json!(2), &json!("stays"))
+    );
 
     // A namespace that someone else relabelled is still recognized as existing.
-    all.api.ask("PATCH", "/api/v1/namespaces/geth-qa", &json!({"metadata": {"labels": {"app.kubernetes.io/name": "other"}}}));
+    all.api.ask(
+        "PATCH",
+        "/api/v1/namespaces/geth-qa",
+        &json!({"metadata": {"labels": {"app.kubernetes.io/name": "other"}}}),
+    );
     let plan = all.plan("qa", &["-e", "geth_memory=12Gi"], 2);
     assert_eq!(plan.resources("qa").len(), 1, "{}", plan.out);
     assert!(plan.out.contains("other -> geth"), "{}", plan.out);
@@ -168,7 +226,11 @@ fn five_environments_from_one_playbook() {
     // A service that is no longer wanted is removed. Later, each environment is removed on its own.
     let plan = all.plan("production", &["-e", "geth_p2p_service="], 2);
     assert_eq!(plan.resources("production").len(), 1, "{}", plan.out);
-    assert!(plan.resources("production")[0].starts_with("- Service geth-production/geth-p2p"), "{}", plan.out);
+    assert!(
+        plan.resources("production")[0].starts_with("- Service geth-production/geth-p2p"),
+        "{}",
+        plan.out
+    );
     all.settle("production", &["-e", "geth_p2p_service="]);
     // An environment that is still terminating is recreated completely.
     all.engine(&["apply", "--yes"], "develop", "site.yaml", &["-e", "geth_state=absent"]).expect(0);
@@ -179,8 +241,12 @@ fn five_environments_from_one_playbook() {
     );
     for (environment, ..) in ENVIRONMENTS {
         all.settle(environment, &["-e", "geth_state=absent"]);
-        let namespace = all.api.ask("GET", &format!("/api/v1/namespaces/geth-{environment}"), &Value::Null);
-        assert!(namespace["code"] == 404 || namespace["metadata"]["deletionTimestamp"].is_string(), "{namespace}");
+        let namespace =
+            all.api.ask("GET", &format!("/api/v1/namespaces/geth-{environment}"), &Value::Null);
+        assert!(
+            namespace["code"] == 404 || namespace["metadata"]["deletionTimestamp"].is_string(),
+            "{namespace}"
+        );
     }
 }
 
@@ -210,15 +276,31 @@ fn secrets_are_not_written_down_and_drift_asks_the_server() {
     assert_eq!(solo()["data"], json!({"a": "1", "b": "2"}), "each task declares its own part");
     let run = engine(&["apply", "--yes", "-vvv", "own/site.yaml"]).expect(0);
     assert!((run.out.clone() + &run.err).contains("no changes"), "{}\n{}", run.out, run.err);
-    assert!(!run.out.contains("hunter2") && !run.err.contains("hunter2"), "{}\n{}", run.out, run.err);
-    let found = Command::new("grep").args(["-r", "hunter2"]).arg(home.join("state")).output().unwrap();
+    assert!(
+        !run.out.contains("hunter2") && !run.err.contains("hunter2"),
+        "{}\n{}",
+        run.out,
+        run.err
+    );
+    let found =
+        Command::new("grep").args(["-r", "hunter2"]).arg(home.join("state")).output().unwrap();
     assert_eq!(String::from_utf8_lossy(&found.stdout), "");
-    assert!(engine(&["drift"]).expect(0).out.contains("Drift: no differences in what was checked on 1 host.\nNot checked: 1 task"));
-    all.api.ask("PATCH", "/api/v1/namespaces/own/configmaps/solo", &json!({"data": {"a": "drifted"}}));
+    assert!(
+        engine(&["drift"])
+            .expect(0)
+            .out
+            .contains("Drift: no differences in what was checked on 1 host.\nNot checked: 1 task")
+    );
+    all.api.ask(
+        "PATCH",
+        "/api/v1/namespaces/own/configmaps/solo",
+        &json!({"data": {"a": "drifted"}}),
+    );
     assert!(engine(&["drift"]).expect(2).out.contains("drifted -> 1"));
     // Make the API server unreachable.
     let config = home.join(".kube/config");
-    let text = std::fs::read_to_string(&config).unwrap().replace(&all.api.url, "http://127.0.0.1:1");
+    let text =
+        std::fs::read_to_string(&config).unwrap().replace(&all.api.url, "http://127.0.0.1:1");
     std::fs::write(&config, text).unwrap();
     let run = engine(&["drift"]).expect(3);
     assert!(!run.out.contains("none") && run.out.contains("could not be looked at"), "{}", run.out);
@@ -232,15 +314,25 @@ fn templates_of_the_controller_become_objects() {
     std::fs::create_dir_all(folder.join("templates")).unwrap();
     let template = "{% for name in names %}\n---\n{apiVersion: v1, kind: Namespace, metadata: {name: {{ name }}}}\n{% endfor %}\n";
     std::fs::write(folder.join("templates/spaces.yaml.j2"), template).unwrap();
-    std::fs::write(folder.join("templates/other.yaml.j2"), "{apiVersion: v1, kind: Namespace, metadata: {name: << names[0] >>-x}}\n")
-        .unwrap();
+    std::fs::write(
+        folder.join("templates/other.yaml.j2"),
+        "{apiVersion: v1, kind: Namespace, metadata: {name: << names[0] >>-x}}\n",
+    )
+    .unwrap();
     let playbook = format!(
         "- hosts: localhost\n  gather_facts: false\n  vars: {{names: [red, blue]}}\n  tasks:\n    - k8s:\n        host: {}\n        api_key: {}\n        \
          validate_certs: false\n        template: [spaces.yaml.j2, {{path: other.yaml.j2, variable_start_string: '<<', variable_end_string: '>>'}}]\n",
         all.api.url, all.api.token
     );
     std::fs::write(folder.join("site.yaml"), playbook).unwrap();
-    let engine = |command: &str| Program::engine([command, "own/site.yaml", "--yes"], &all.checkout.home(), &all.checkout.root()).run();
+    let engine = |command: &str| {
+        Program::engine(
+            [command, "own/site.yaml", "--yes"],
+            &all.checkout.home(),
+            &all.checkout.root(),
+        )
+        .run()
+    };
     let run = engine("apply").expect(0);
     for name in ["red", "blue", "red-x"] {
         let namespace = all.api.ask("GET", &format!("/api/v1/namespaces/{name}"), &Value::Null);

@@ -40,9 +40,15 @@ impl Cluster {
         let (_, tail) = rest.split_once("jubatus:\n").unwrap();
         let mut text = format!("{head}  hosts:\n");
         for index in 0..count {
-            text += &format!("    juba-{index}:\n      ansible_host: {0}\n      private_ip: {0}\n", self.hosts.address(index));
+            text += &format!(
+                "    juba-{index}:\n      ansible_host: {0}\n      private_ip: {0}\n",
+                self.hosts.address(index)
+            );
         }
-        text += &format!("jubatus:\n{}", tail.replace("{{ inventory_dir }}/..", &self.programs().to_string_lossy()));
+        text += &format!(
+            "jubatus:\n{}",
+            tail.replace("{{ inventory_dir }}/..", &self.programs().to_string_lossy())
+        );
         text += &format!("    ansible_ssh_private_key_file: {}\n", self.hosts.key().display());
         text += &format!(
             "    ansible_ssh_common_args: -o UserKnownHostsFile={}\n    zookeeper_tick: 500\n{variables}",
@@ -58,7 +64,8 @@ impl Cluster {
 
     #[track_caller]
     fn plan(&self, more: &[&str], code: i32) -> Run {
-        self.engine(&["plan", "--detailed-exitcode"], &["playbooks/jubatus/site.yaml"], more).expect(code)
+        self.engine(&["plan", "--detailed-exitcode"], &["playbooks/jubatus/site.yaml"], more)
+            .expect(code)
     }
 
     /// Applies, then asserts that a plan has nothing left to do.
@@ -75,7 +82,10 @@ impl Cluster {
 
     /// Queries the cluster through a host's proxy.
     fn ask(&self, index: usize) -> Value {
-        let line = format!("bash -c 'exec 3<>/dev/tcp/{}/9190; echo demo >&3; timeout 5 cat <&3'", self.hosts.address(index));
+        let line = format!(
+            "bash -c 'exec 3<>/dev/tcp/{}/9190; echo demo >&3; timeout 5 cat <&3'",
+            self.hosts.address(index)
+        );
         serde_json::from_str(&self.hosts.sh(index, &line)).unwrap()
     }
 
@@ -89,7 +99,11 @@ impl Cluster {
     fn expect_answering(&self, index: usize, nodes: &[String]) {
         let wanted: BTreeSet<String> = nodes.iter().cloned().collect();
         let answered = soon(|| (self.answering(index, wanted.len()) == wanted).then_some(()));
-        assert!(answered.is_some(), "{:?} answer, not {wanted:?}", self.answering(index, wanted.len()));
+        assert!(
+            answered.is_some(),
+            "{:?} answer, not {wanted:?}",
+            self.answering(index, wanted.len())
+        );
     }
 
     fn nodes(&self, count: usize) -> Vec<String> {
@@ -129,23 +143,37 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
 
     // Repeating the guide's manual steps loses nothing.
     let create = "create /jubatus/config/classifier/demo other";
-    let again = format!("/usr/share/zookeeper/bin/zkCli.sh -server 127.0.0.1:2181 {create} 2>&1 || true");
+    let again =
+        format!("/usr/share/zookeeper/bin/zkCli.sh -server 127.0.0.1:2181 {create} 2>&1 || true");
     assert!(cluster.hosts.sh(1, &again).contains("Node already exists"));
     let start = "$(systemctl show -P ExecStart jubaclassifier-demo-9199 | sed 's/.*argv\\[\\]=//; s/ ;.*//') 2>&1";
     assert!(cluster.hosts.sh(1, &format!("! {start}")).contains("in use"));
     cluster.plan(&[], 0);
 
-    // A host that is excluded by --limit or unreachable stays in zoo.cfg and in the connection string.
+    // A host that is excluded by --limit or unreachable stays in zoo.cfg and in the connection
+    // string.
     let follower = (cluster.leader(3).unwrap() + 1) % 3;
     let follower_name = format!("juba-{follower}");
-    cluster.hosts.sh(follower, "rm /etc/zookeeper/conf/zoo.cfg /etc/systemd/system/jubavisor.service");
+    cluster
+        .hosts
+        .sh(follower, "rm /etc/zookeeper/conf/zoo.cfg /etc/systemd/system/jubavisor.service");
     cluster.settle(&["--limit", &follower_name]);
     cluster.plan(&[], 0);
     let unreachable = unreachable_inventory(&cluster.checkout, "juba-0");
     let plan = cluster.plan(&["-i", &unreachable], 4);
-    assert!(plan.resources("juba-1").is_empty() && !plan.err.contains("failed:"), "{}{}", plan.out, plan.err);
-    let from_facts = ["--limit", "juba-1", "-e", r#"{"zookeeper_address": "{{ ansible_facts.hostname }}"}"#];
-    expect_refused(&cluster.plan(&from_facts, 3), "juba-1", "juba-0, juba-2 cannot be taken from the inventory");
+    assert!(
+        plan.resources("juba-1").is_empty() && !plan.err.contains("failed:"),
+        "{}{}",
+        plan.out,
+        plan.err
+    );
+    let from_facts =
+        ["--limit", "juba-1", "-e", r#"{"zookeeper_address": "{{ ansible_facts.hostname }}"}"#];
+    expect_refused(
+        &cluster.plan(&from_facts, 3),
+        "juba-1",
+        "juba-0, juba-2 cannot be taken from the inventory",
+    );
 
     // If the leader dies, another is elected and the cluster continues. The failure is reported and
     // repaired.
@@ -155,7 +183,11 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
     assert_ne!(other, leader);
     cluster.expect_answering(other, &cluster.nodes(3));
     let drift = cluster.engine(&["drift", "-b"], &[], &[]).expect(2);
-    assert!(drift.resources(&format!("juba-{leader}")).join("\n").contains("zookeeper.service"), "{}", drift.out);
+    assert!(
+        drift.resources(&format!("juba-{leader}")).join("\n").contains("zookeeper.service"),
+        "{}",
+        drift.out
+    );
     cluster.settle(&[]);
 
     // A wiped host is restored, and ZooKeeper's data survives.
@@ -174,11 +206,18 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
     cluster.expect_answering(1, &cluster.nodes(3));
     cluster.hosts.sh(0, "systemctl stop jubaclassifier-demo-9199");
     let plan = cluster.plan(&[], 2);
-    assert!(plan.resources("juba-0").join("\n").contains("jubaclassifier-demo-9199.service"), "{}", plan.out);
+    assert!(
+        plan.resources("juba-0").join("\n").contains("jubaclassifier-demo-9199.service"),
+        "{}",
+        plan.out
+    );
     cluster.settle(&[]);
 
     // A new configuration is written to ZooKeeper, and every server reads it.
-    cluster.write_inventory(3, "    jubatus_config: {method: PA, converter: {num_rules: [{key: '*', type: num}]}}\n");
+    cluster.write_inventory(
+        3,
+        "    jubatus_config: {method: PA, converter: {num_rules: [{key: '*', type: num}]}}\n",
+    );
     cluster.settle(&[]);
     cluster.expect_answering(0, &cluster.nodes(3));
     assert!((0..3).all(|_| cluster.ask(0)["method"] == "PA"), "a server has the old configuration");
@@ -207,7 +246,10 @@ fn one_machine_runs_three_servers() {
     cluster.write_inventory(1, "    jubatus_ports: [9180, 9181, 9182]\n");
     cluster.settle(&[]);
     cluster.check();
-    let nodes: Vec<String> = [9180, 9181, 9182].iter().map(|port| format!("{}_{port}", cluster.hosts.address(0))).collect();
+    let nodes: Vec<String> = [9180, 9181, 9182]
+        .iter()
+        .map(|port| format!("{}_{port}", cluster.hosts.address(0)))
+        .collect();
     cluster.expect_answering(0, &nodes);
     cluster.settle(&["-e", "jubatus_state=absent", "-e", "zookeeper_state=absent"]);
     cluster.expect_removed(1);

@@ -11,14 +11,17 @@ fn definitions_are_found_in_a_role() {
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(path, text).unwrap();
     };
-    let object = |name: &str| format!("apiVersion: v1\nkind: Namespace\nmetadata: {{name: {name}}}\n");
+    let object =
+        |name: &str| format!("apiVersion: v1\nkind: Namespace\nmetadata: {{name: {name}}}\n");
     write("hosts", "here ansible_connection=local\n");
     write("site.yaml", "- hosts: all\n  gather_facts: false\n  roles: [shop]\n");
     write("roles/shop/files/shop.yaml", &object("of-the-role"));
     write("files/beside.yaml", &object("beside-the-playbook"));
     write("own.yaml", &object("of-the-host"));
     let own = folder.path().join("own.yaml").display().to_string();
-    let tasks = ["shop.yaml", "beside.yaml", &own].map(|src| format!("- k8s: {{src: {src}, host: \"{{{{ server }}}}\"}}\n")).concat();
+    let tasks = ["shop.yaml", "beside.yaml", &own]
+        .map(|src| format!("- k8s: {{src: {src}, host: \"{{{{ server }}}}\"}}\n"))
+        .concat();
     write("roles/shop/tasks/main.yaml", &tasks);
 
     let server = format!("server={}", kubernetes::start());

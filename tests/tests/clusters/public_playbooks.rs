@@ -18,7 +18,10 @@ fn with_addresses(inventory: &str, hosts: &Hosts) -> String {
             lines.push(format!("{indent}private_ip: {}", hosts.address(index)));
             index += 1;
         } else if line.trim_start().starts_with("ansible_ssh_common_args:") {
-            lines.push(format!("{indent}ansible_ssh_common_args: -o UserKnownHostsFile={}", hosts.known_hosts().display()));
+            lines.push(format!(
+                "{indent}ansible_ssh_common_args: -o UserKnownHostsFile={}",
+                hosts.known_hosts().display()
+            ));
             lines.push(format!("{indent}ansible_ssh_private_key_file: {}", hosts.key().display()));
             lines.push(format!("{indent}ansible_user: ubuntu"));
         } else {
@@ -31,7 +34,8 @@ fn with_addresses(inventory: &str, hosts: &Hosts) -> String {
 #[test]
 #[ignore = "needs a checkout of loomnetwork/loom-playbooks in ENGINE_LOOM_PLAYBOOKS"]
 fn loom_playbooks_run_unmodified() {
-    let source = std::env::var("ENGINE_LOOM_PLAYBOOKS").expect("ENGINE_LOOM_PLAYBOOKS names a checkout of loomnetwork/loom-playbooks");
+    let source = std::env::var("ENGINE_LOOM_PLAYBOOKS")
+        .expect("ENGINE_LOOM_PLAYBOOKS names a checkout of loomnetwork/loom-playbooks");
     let Some(hosts) = Hosts::for_case(4, &[]) else { return };
     let folder = tempfile::tempdir().unwrap();
     let work = folder.path().join("playbooks");

@@ -48,7 +48,8 @@ impl Cluster {
     fn new(count: usize) -> Option<Cluster> {
         let hosts = Hosts::for_case(count, &[])?;
         let listener = TcpListener::bind((hosts.gateway(), 0)).unwrap();
-        let (catalog_of, entries) = (format!("http://{}", listener.local_addr().unwrap()), Entries::default());
+        let (catalog_of, entries) =
+            (format!("http://{}", listener.local_addr().unwrap()), Entries::default());
         let shared = Arc::clone(&entries);
         std::thread::spawn(move || serve(&listener, move |request| catalog(&shared, request)));
         Some(Cluster { hosts, checkout: Checkout::new(), catalog: catalog_of, entries })
@@ -61,7 +62,10 @@ impl Cluster {
         assert_eq!(lock(&self.entries).keys().cloned().collect::<Vec<_>>(), names);
         for index in indexes {
             assert_eq!(
-                self.hosts.sh(*index, &format!("awk '$1 == \"server\" {{print $2}}' {BACKENDS}")).lines().collect::<Vec<_>>(),
+                self.hosts
+                    .sh(*index, &format!("awk '$1 == \"server\" {{print $2}}' {BACKENDS}"))
+                    .lines()
+                    .collect::<Vec<_>>(),
                 names
             );
         }
@@ -74,13 +78,22 @@ impl Cluster {
         let (head, _) = text.split_once("  hosts:\n").unwrap();
         let mut text = head.to_owned();
         for name in ["geth", "bootnode"] {
-            text = text.replace(&format!("{{{{ inventory_dir }}}}/../{name}"), &built(name).to_string_lossy());
+            text = text.replace(
+                &format!("{{{{ inventory_dir }}}}/../{name}"),
+                &built(name).to_string_lossy(),
+            );
         }
         text += &format!("    quorum_catalog: {}\n    quorum_backends: {BACKENDS}\n", self.catalog);
         text += &format!("    ansible_ssh_private_key_file: {}\n", self.hosts.key().display());
-        text += &format!("    ansible_ssh_common_args: -o UserKnownHostsFile={}\n  hosts:\n", self.hosts.known_hosts().display());
+        text += &format!(
+            "    ansible_ssh_common_args: -o UserKnownHostsFile={}\n  hosts:\n",
+            self.hosts.known_hosts().display()
+        );
         for index in 0..count {
-            text += &format!("    quorum-{index}:\n      ansible_host: {0}\n      private_ip: {0}\n", self.hosts.address(index));
+            text += &format!(
+                "    quorum-{index}:\n      ansible_host: {0}\n      private_ip: {0}\n",
+                self.hosts.address(index)
+            );
             // The fourth node votes immediately, whereas a returning node starts as a learner.
             if index == 3 {
                 text += "      quorum_learner_first: false\n";
@@ -117,7 +130,12 @@ impl Cluster {
 
     fn ask(&self, index: usize, method: &str, params: &Value) -> Value {
         let body = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params});
-        serde_json::from_str(&self.hosts.sh(index, &format!("curl -sS --max-time 8 -d '{body}' http://127.0.0.1:22000"))).unwrap()
+        serde_json::from_str(
+            &self
+                .hosts
+                .sh(index, &format!("curl -sS --max-time 8 -d '{body}' http://127.0.0.1:22000")),
+        )
+        .unwrap()
     }
 
     /// Returns the member IDs according to this node.
@@ -133,7 +151,12 @@ impl Cluster {
     /// Sends a transaction and asserts that all nodes have it in the same block.
     #[track_caller]
     fn expect_blocks(&self, transaction: &str) {
-        self.engine(&["apply", "--yes"], "check.yaml", &["-e", &format!("quorum_transaction={transaction}")]).expect(0);
+        self.engine(
+            &["apply", "--yes"],
+            "check.yaml",
+            &["-e", &format!("quorum_transaction={transaction}")],
+        )
+        .expect(0);
     }
 }
 
@@ -142,7 +165,11 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
     let Some(cluster) = Cluster::new(4) else { return };
     cluster.write_inventory(3, &[]);
     cluster.plan(2);
-    expect_refused(&cluster.plan_with(&["--limit", "quorum-1"]), "quorum-1", "a new cluster needs every node");
+    expect_refused(
+        &cluster.plan_with(&["--limit", "quorum-1"]),
+        "quorum-1",
+        "a new cluster needs every node",
+    );
     assert!(lock(&cluster.entries).is_empty(), "a plan registered something");
     cluster.settle();
     cluster.expect_registered(&[0, 1, 2]);
@@ -157,22 +184,43 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
     let other = "sed 's/\"chainId\": 10/\"chainId\": 11/' /var/lib/quorum/genesis.json >/tmp/other && ! geth --datadir /var/lib/quorum/data init /tmp/other 2>&1";
     assert!(cluster.hosts.sh(1, other).contains("incompatible genesis"));
     let enodes: Vec<String> = serde_json::from_str(&list).unwrap();
-    assert!(cluster.ask(0, "raft_addPeer", &json!([enodes[1]]))["error"]["message"].as_str().unwrap().contains("already been added"));
+    assert!(
+        cluster.ask(0, "raft_addPeer", &json!([enodes[1]]))["error"]["message"]
+            .as_str()
+            .unwrap()
+            .contains("already been added")
+    );
     cluster.plan(0);
-    assert_eq!((cluster.members(2), cluster.hosts.sh(1, "cat /var/lib/quorum/data/nodekey")), (vec![1, 2, 3], key));
+    assert_eq!(
+        (cluster.members(2), cluster.hosts.sh(1, "cat /var/lib/quorum/data/nodekey")),
+        (vec![1, 2, 3], key)
+    );
 
     // With --limit or an unreachable member, a node gets the same files as in a full run.
     let unreachable = unreachable_inventory(&cluster.checkout, "quorum-0");
     let plan = cluster.plan_with(&["-i", &unreachable]).expect(4);
-    assert!(plan.resources("quorum-1").is_empty() && !plan.err.contains("failed:"), "{}{}", plan.out, plan.err);
+    assert!(
+        plan.resources("quorum-1").is_empty() && !plan.err.contains("failed:"),
+        "{}{}",
+        plan.out,
+        plan.err
+    );
     cluster.hosts.sh(2, &format!("echo >>/var/lib/quorum/genesis.json; rm {BACKENDS}"));
-    expect_refused(&cluster.plan_with(&["-i", &unreachable]), "quorum-2", "differs between members");
+    expect_refused(
+        &cluster.plan_with(&["-i", &unreachable]),
+        "quorum-2",
+        "differs between members",
+    );
     cluster.engine(&["apply", "--yes"], "site.yaml", &["--limit", "quorum-2"]).expect(0);
     cluster.plan(0);
 
     // A killed service restarts automatically. A stopped one is reported and repaired.
     cluster.hosts.sh(2, "systemctl kill -s KILL quorum");
-    assert!(soon(|| (cluster.hosts.sh(2, "systemctl is-active quorum || true").trim() == "active").then_some(())).is_some());
+    assert!(
+        soon(|| (cluster.hosts.sh(2, "systemctl is-active quorum || true").trim() == "active")
+            .then_some(()))
+        .is_some()
+    );
     cluster.hosts.sh(2, "systemctl stop quorum");
     let drift = cluster.engine(&["drift", "-b"], "", &[]).expect(2);
     assert!(drift.resources("quorum-2").join("\n").contains("quorum.service"), "{}", drift.out);
@@ -183,15 +231,18 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
     cluster.hosts.sh(1, "systemctl stop quorum && rm -rf /var/lib/quorum /etc/systemd/system/quorum.service && systemctl daemon-reload");
     let plan = cluster.plan(2);
     let planned = plan.resources("quorum-1");
-    let asks: Vec<&str> =
-        ["Take out", "Add the node", "Promote it"].into_iter().filter(|name| planned.iter().any(|p| p.contains(name))).collect();
+    let asks: Vec<&str> = ["Take out", "Add the node", "Promote it"]
+        .into_iter()
+        .filter(|name| planned.iter().any(|p| p.contains(name)))
+        .collect();
     assert_eq!(asks.len(), 3, "the plan shows only that it will {asks:?}: {}", plan.out);
     assert!(plan.resources("quorum-0").is_empty(), "{}", plan.out);
     cluster.settle();
     assert_eq!(cluster.members(0), [1, 3, 4]);
     cluster.expect_blocks("0x02");
 
-    // A node joins through members that --limit excludes. The full run then adds it to their lists of backends.
+    // A node joins through members that --limit excludes. The full run then adds it to their lists
+    // of backends.
     cluster.write_inventory(4, &[]);
     cluster.engine(&["apply", "--yes"], "site.yaml", &["--limit", "quorum-3"]).expect(0);
     assert_eq!(cluster.members(3), [1, 3, 4, 5]);
@@ -205,23 +256,40 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
 
     // `-e quorum_state=absent` with --limit removes one node from a cluster that continues.
     let plan = cluster.plan_with(&["--limit", "quorum-3", "-e", "quorum_state=absent"]).expect(2);
-    assert!(plan.resources("quorum-3").iter().any(|line| line.contains("Take the node out of the cluster")), "{}", plan.out);
+    assert!(
+        plan.resources("quorum-3")
+            .iter()
+            .any(|line| line.contains("Take the node out of the cluster")),
+        "{}",
+        plan.out
+    );
 
     // A node leaves.
     cluster.write_inventory(4, &[3]);
     cluster.settle();
     assert!(soon(|| (cluster.members(0) == [1, 3, 4]).then_some(())).is_some());
     cluster.expect_registered(&[0, 1, 2]);
-    assert_eq!(cluster.hosts.sh(3, "ls -d /var/lib/quorum /usr/local/bin/geth 2>/dev/null || true"), "");
+    assert_eq!(
+        cluster.hosts.sh(3, "ls -d /var/lib/quorum /usr/local/bin/geth 2>/dev/null || true"),
+        ""
+    );
     cluster.engine(&["apply", "--yes"], "site.yaml", &["-e", "quorum_balancer=nginx"]).expect(0);
-    let servers: String = (0..3).map(|index| format!("  server {}:22000;\n", cluster.hosts.address(index))).collect();
-    assert_eq!(cluster.hosts.sh(1, &format!("cat {BACKENDS}")), format!("upstream quorum {{\n{servers}}}\n"));
+    let servers: String =
+        (0..3).map(|index| format!("  server {}:22000;\n", cluster.hosts.address(index))).collect();
+    assert_eq!(
+        cluster.hosts.sh(1, &format!("cat {BACKENDS}")),
+        format!("upstream quorum {{\n{servers}}}\n")
+    );
 
     cluster.engine(&["apply", "--yes"], "site.yaml", &["-e", "quorum_state=absent"]).expect(0);
-    cluster.engine(&["plan", "--detailed-exitcode"], "site.yaml", &["-e", "quorum_state=absent"]).expect(0);
+    cluster
+        .engine(&["plan", "--detailed-exitcode"], "site.yaml", &["-e", "quorum_state=absent"])
+        .expect(0);
     assert!(lock(&cluster.entries).is_empty());
     for index in 0..4 {
-        let left = format!("ls -d /var/lib/quorum /usr/local/bin/geth /etc/systemd/system/quorum.service {BACKENDS} 2>/dev/null || true");
+        let left = format!(
+            "ls -d /var/lib/quorum /usr/local/bin/geth /etc/systemd/system/quorum.service {BACKENDS} 2>/dev/null || true"
+        );
         assert_eq!(cluster.hosts.sh(index, &left), "");
     }
 }

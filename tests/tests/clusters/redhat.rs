@@ -12,7 +12,11 @@ const LIST_LEFTOVERS: &str = "rpm -q docker-ce glusterfs-server postgresql15-ser
 
 #[test]
 fn a_swarm_cluster_comes_up_from_packages_of_red_hat_and_goes() {
-    let Some(system) = System::new("swarm", 3, &[&SERVICES[..], &["dnf", "rpm", "createrepo-c"]].concat()) else { return };
+    let Some(system) =
+        System::new("swarm", 3, &[&SERVICES[..], &["dnf", "rpm", "createrepo-c"]].concat())
+    else {
+        return;
+    };
     let hosts = &system.hosts;
     hosts.sh(0, include_str!("swarm/image.sh"));
     let image = system.checkout.path("app.tar.gz");
@@ -22,7 +26,10 @@ fn a_swarm_cluster_comes_up_from_packages_of_red_hat_and_goes() {
         for index in 0..3 {
             scope.spawn(move || {
                 if index > 0 {
-                    let copied = Command::new("cp").arg("-r").args([&hosts.root(0).join("srv"), hosts.root(index)]).status();
+                    let copied = Command::new("cp")
+                        .arg("-r")
+                        .args([&hosts.root(0).join("srv"), hosts.root(index)])
+                        .status();
                     assert!(copied.unwrap().success());
                 }
                 hosts.sh(index, include_str!("redhat/host.sh"));
@@ -41,8 +48,16 @@ fn a_swarm_cluster_comes_up_from_packages_of_red_hat_and_goes() {
     system.write_inventory(&head, 3, |_| String::new());
 
     // SELinux cannot run on the test hosts, so its tasks are only planned.
-    let plan = system.engine(&["plan"], "site.yaml", &["-e", r#"{"cluster_selinux": true}"#]).expect(0);
-    for part in ["package docker-ce", "package postgresql15-server", "postgresql-15-setup initdb", "sefcontext", "seboolean", "seport"] {
+    let plan =
+        system.engine(&["plan"], "site.yaml", &["-e", r#"{"cluster_selinux": true}"#]).expect(0);
+    for part in [
+        "package docker-ce",
+        "package postgresql15-server",
+        "postgresql-15-setup initdb",
+        "sefcontext",
+        "seboolean",
+        "seport",
+    ] {
         assert!(plan.out.contains(part), "no {part}: {}", plan.out);
     }
 

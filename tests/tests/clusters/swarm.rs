@@ -39,8 +39,17 @@ impl Cluster {
     fn write_inventory(&self, count: usize, variables: &str) {
         let text = std::fs::read_to_string(repository().join("inventory/swarm.yaml")).unwrap();
         let (head, _) = text.split_once("  hosts:\n").unwrap();
-        let args = ["vault", "encrypt-string", "--vault-password-file", "password", "-n", "cluster_secret", SECRET];
-        let secret = Program::engine(args, &self.checkout.home(), &self.checkout.home()).run().expect(0).out;
+        let args = [
+            "vault",
+            "encrypt-string",
+            "--vault-password-file",
+            "password",
+            "-n",
+            "cluster_secret",
+            SECRET,
+        ];
+        let secret =
+            Program::engine(args, &self.checkout.home(), &self.checkout.home()).run().expect(0).out;
         let mut text = head.replace("registry.example.com/app:1", "app:1");
         text += &secret.lines().map(|line| format!("    {line}\n")).collect::<String>();
         let archive = self.checkout.path("app.tar.gz");
@@ -54,9 +63,15 @@ impl Cluster {
             self.virtual_ip()
         );
         text += &format!("    ansible_ssh_private_key_file: {}\n", self.hosts.key().display());
-        text += &format!("    ansible_ssh_common_args: -o UserKnownHostsFile={}\n  hosts:\n", self.hosts.known_hosts().display());
+        text += &format!(
+            "    ansible_ssh_common_args: -o UserKnownHostsFile={}\n  hosts:\n",
+            self.hosts.known_hosts().display()
+        );
         for index in 0..count {
-            text += &format!("    swarm-{index}:\n      ansible_host: {0}\n      private_ip: {0}\n", self.hosts.address(index));
+            text += &format!(
+                "    swarm-{index}:\n      ansible_host: {0}\n      private_ip: {0}\n",
+                self.hosts.address(index)
+            );
         }
         std::fs::write(self.checkout.path("inventory/swarm.yaml"), text).unwrap();
     }
@@ -67,10 +82,21 @@ impl Cluster {
         let path = format!("playbooks/swarm/{playbook}");
         let playbooks: &[&str] = if playbook.is_empty() { &[] } else { &[&path] };
         let password = self.checkout.home().join("password").display().to_string();
-        let args = [command, &["-i", "inventory/swarm.yaml", "--vault-password-file", &password], playbooks, more].concat();
+        let args = [
+            command,
+            &["-i", "inventory/swarm.yaml", "--vault-password-file", &password],
+            playbooks,
+            more,
+        ]
+        .concat();
         let run = Program::engine(args, &self.checkout.home(), &self.checkout.root()).run();
         for secret in [SECRET, "SWMTKN-", &self.password()] {
-            assert!(!run.out.contains(secret) && !run.err.contains(secret), "{secret} is shown:\n{}{}", run.out, run.err);
+            assert!(
+                !run.out.contains(secret) && !run.err.contains(secret),
+                "{secret} is shown:\n{}{}",
+                run.out,
+                run.err
+            );
         }
         run
     }
@@ -78,7 +104,10 @@ impl Cluster {
     /// Derives the application's password in the same way as the playbook.
     fn password(&self) -> String {
         use sha2::{Digest, Sha256};
-        Sha256::digest(format!("{SECRET} application")).iter().map(|byte| format!("{byte:02x}")).collect()
+        Sha256::digest(format!("{SECRET} application"))
+            .iter()
+            .map(|byte| format!("{byte:02x}"))
+            .collect()
     }
 
     #[track_caller]
@@ -131,7 +160,10 @@ impl Cluster {
 
     /// Fetches the application's page through a host's nginx.
     fn page(&self, index: usize) -> String {
-        self.hosts.sh((index + 1) % 2, &format!("curl -sk --max-time 10 https://{}:8443/", self.hosts.address(index)))
+        self.hosts.sh(
+            (index + 1) % 2,
+            &format!("curl -sk --max-time 10 https://{}:8443/", self.hosts.address(index)),
+        )
     }
 }
 
@@ -156,14 +188,20 @@ fn three_servers_become_a_cluster_that_survives_one() {
             "exists",
         ),
         ("pg_createcluster 15 main", "already exists"),
-        ("runuser -u postgres -- /usr/lib/postgresql/15/bin/initdb -D /var/lib/postgresql/15/main", "not empty"),
+        (
+            "runuser -u postgres -- /usr/lib/postgresql/15/bin/initdb -D /var/lib/postgresql/15/main",
+            "not empty",
+        ),
     ] {
         let said = cluster.hosts.sh(1, &format!("! {line} 2>&1"));
         assert!(said.contains(refusal), "{line}: {said}");
     }
     cluster.hosts.sh(1, &format!("gluster peer probe {}", cluster.hosts.address(0)));
     cluster.plan(0, &[]);
-    assert_eq!((cluster.page(1).as_str(), cluster.hosts.sh(1, keys)), ("one\nfile\n\n", kept.clone()));
+    assert_eq!(
+        (cluster.page(1).as_str(), cluster.hosts.sh(1, keys)),
+        ("one\nfile\n\n", kept.clone())
+    );
 
     // With --limit, a standby finds the primary and the swarm on the other keepers.
     cluster.hosts.sh(1, "rm /etc/pgpool2/cluster/failover.sh");
@@ -171,37 +209,77 @@ fn three_servers_become_a_cluster_that_survives_one() {
     let plan = cluster.plan(2, &["--limit", "swarm-1", "--out", &saved]);
     assert_eq!(plan.resources("swarm-1").len(), 1, "{}", plan.out);
     let password = cluster.checkout.home().join("password").display().to_string();
-    Program::engine(["apply", &saved, "--vault-password-file", &password], &cluster.checkout.home(), &cluster.checkout.root())
-        .run()
-        .expect(0);
+    Program::engine(
+        ["apply", &saved, "--vault-password-file", &password],
+        &cluster.checkout.home(),
+        &cluster.checkout.root(),
+    )
+    .run()
+    .expect(0);
     cluster.engine(&["apply", "--yes"], "check.yaml", &["--limit", "swarm-1"]).expect(0);
 
-    // An unreachable standby does not stop the others. An unreachable primary does, without advice to promote a standby.
+    // An unreachable standby does not stop the others. An unreachable primary does, without advice
+    // to promote a standby.
     let plan = cluster.plan(4, &["-i", &unreachable_inventory(&cluster.checkout, "swarm-2")]);
-    assert!(plan.resources("swarm-1").is_empty() && !plan.err.contains("failed:"), "{}{}", plan.out, plan.err);
-    let plan = cluster.engine(&["plan"], "site.yaml", &["-i", &unreachable_inventory(&cluster.checkout, "swarm-0")]);
+    assert!(
+        plan.resources("swarm-1").is_empty() && !plan.err.contains("failed:"),
+        "{}{}",
+        plan.out,
+        plan.err
+    );
+    let plan = cluster.engine(
+        &["plan"],
+        "site.yaml",
+        &["-i", &unreachable_inventory(&cluster.checkout, "swarm-0")],
+    );
     expect_refused(&plan, "swarm-1", "swarm-0 cannot be inspected");
-    assert!(!plan.out.contains("pg_promote") && !plan.err.contains("pg_promote"), "{}{}", plan.out, plan.err);
+    assert!(
+        !plan.out.contains("pg_promote") && !plan.err.contains("pg_promote"),
+        "{}{}",
+        plan.out,
+        plan.err
+    );
 
     // A changed image archive has to reach every host in the same run.
     std::fs::create_dir(cluster.checkout.path("changed")).unwrap();
     std::fs::write(cluster.checkout.path("changed/app.tar.gz"), "another image").unwrap();
-    let archives = format!(r#"{{"stack_archives": {{"app:1": "{}"}}}}"#, cluster.checkout.path("changed/app.tar.gz").display());
+    let archives = format!(
+        r#"{{"stack_archives": {{"app:1": "{}"}}}}"#,
+        cluster.checkout.path("changed/app.tar.gz").display()
+    );
     let plan = cluster.plan(3, &["--limit", "swarm-0", "-e", &archives]);
-    assert!(format!("{}{}", plan.out, plan.err).contains("every host has to load it"), "{}{}", plan.out, plan.err);
+    assert!(
+        format!("{}{}", plan.out, plan.err).contains("every host has to load it"),
+        "{}{}",
+        plan.out,
+        plan.err
+    );
 
     // The swarm leader, which is also the database primary, dies. The others continue, and a new
     // host replaces it.
     cluster.hosts.replace(0).unwrap();
     cluster.hosts.sh(0, SSH_ONLY_FIREWALL);
     cluster.expect_written(2, "two");
-    expect_refused(&cluster.plan(3, &["--limit", "swarm-0"]), "swarm-0", "swarm-0 is not in the swarm yet");
+    expect_refused(
+        &cluster.plan(3, &["--limit", "swarm-0"]),
+        "swarm-0",
+        "swarm-0 is not in the swarm yet",
+    );
     let plan = cluster.plan(2, &[]);
     let planned = plan.resources("swarm-0").join("\n");
-    ["pg_basebackup", "swarm swarm", "/etc/fstab"].iter().for_each(|part| assert!(planned.contains(part), "no {part}: {}", plan.out));
+    ["pg_basebackup", "swarm swarm", "/etc/fstab"]
+        .iter()
+        .for_each(|part| assert!(planned.contains(part), "no {part}: {}", plan.out));
     cluster.works();
-    assert_eq!((cluster.page(0).as_str(), cluster.hosts.sh(0, keys)), ("two\nfile\n\n", kept.clone()));
-    assert_eq!(cluster.hosts.sh(0, "docker node ls -q | wc -l").trim(), "3", "the dead node is still listed");
+    assert_eq!(
+        (cluster.page(0).as_str(), cluster.hosts.sh(0, keys)),
+        ("two\nfile\n\n", kept.clone())
+    );
+    assert_eq!(
+        cluster.hosts.sh(0, "docker node ls -q | wc -l").trim(),
+        "3",
+        "the dead node is still listed"
+    );
 
     // A stopped service is reported, and the next apply repairs it.
     cluster.hosts.sh(1, "systemctl stop pgpool2");
@@ -212,7 +290,12 @@ fn three_servers_become_a_cluster_that_survives_one() {
     // joins.
     cluster.write_inventory(4, "    stack_environment: {GREETING: hello}\n");
     let plan = cluster.plan(2, &[]);
-    assert!(plan.out.contains("service app_app Env GREETING") && !plan.out.contains("service app_nginx"), "{}", plan.out);
+    assert!(
+        plan.out.contains("service app_app Env GREETING")
+            && !plan.out.contains("service app_nginx"),
+        "{}",
+        plan.out
+    );
     cluster.works();
     assert_eq!(cluster.page(3), "two\nfile\nhello\n");
 
@@ -226,7 +309,10 @@ fn three_servers_become_a_cluster_that_survives_one() {
         let left = "ls -d /mnt/shared /var/lib/shared /var/lib/glusterd /var/lib/postgresql/15 /etc/pgpool2 2>/dev/null; \
                     dpkg-query -W -f '${Package} ${db:Status-Status}\\n' docker.io glusterfs-server postgresql-15 pgpool2 2>/dev/null | grep ' installed' || true";
         assert_eq!(cluster.hosts.sh(index, left), "");
-        assert!(!cluster.hosts.sh(index, "nft list table inet filter").contains("5432"), "a port stayed open");
+        assert!(
+            !cluster.hosts.sh(index, "nft list table inet filter").contains("5432"),
+            "a port stayed open"
+        );
     }
 }
 
@@ -237,18 +323,32 @@ fn hosts_without_anything_installed_are_planned() {
     std::fs::write(cluster.checkout.home().join("password"), "vault\n").unwrap();
     cluster.write_inventory(3, "");
     // The other keepers may hold a cluster, so the first one does not start its own.
-    expect_refused(&cluster.plan(3, &["--limit", "swarm-0"]), "swarm-0", "swarm-0 is not in the swarm yet");
+    expect_refused(
+        &cluster.plan(3, &["--limit", "swarm-0"]),
+        "swarm-0",
+        "swarm-0 is not in the swarm yet",
+    );
     // The refusal also precedes the removal of another host.
     let leaving = cluster.checkout.path("leaving.yaml").display().to_string();
     std::fs::write(&leaving, "all:\n  hosts:\n    swarm-1: {cluster_state: absent}\n").unwrap();
     cluster.hosts.sh(1, "mkdir /etc/pgpool2");
-    expect_refused(&cluster.plan(3, &["-i", &leaving, "--limit", "swarm-0,swarm-1"]), "swarm-1", "swarm-0 is not in the swarm yet");
+    expect_refused(
+        &cluster.plan(3, &["-i", &leaving, "--limit", "swarm-0,swarm-1"]),
+        "swarm-1",
+        "swarm-0 is not in the swarm yet",
+    );
 
     let plan = cluster.plan(2, &[]);
     let planned = plan.resources("swarm-0");
-    for part in ["+ package docker.io", "+ package glusterfs-server", "+ package postgresql-15", "+ file /mnt/shared/stack/stack.yaml"] {
+    for part in [
+        "+ package docker.io",
+        "+ package glusterfs-server",
+        "+ package postgresql-15",
+        "+ file /mnt/shared/stack/stack.yaml",
+    ] {
         let words: Vec<&str> = part.split(' ').collect();
-        let is_it = |line: &String| line.starts_with("+ ") && words.iter().all(|word| line.contains(word));
+        let is_it =
+            |line: &String| line.starts_with("+ ") && words.iter().all(|word| line.contains(word));
         assert!(planned.iter().any(is_it), "no `{part}`: {}", plan.out);
     }
 }

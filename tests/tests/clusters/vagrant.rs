@@ -12,8 +12,15 @@ use tests::readme::commands;
 use tests::{Hosts, Program};
 
 /// Packages for running real virtual machines, including a kernel for them.
-const LIBVIRT_PACKAGES: [&str; 7] =
-    ["vagrant", "vagrant-libvirt", "qemu-system-x86", "qemu-utils", "libvirt-daemon-system", "dnsmasq-base", "linux-image-cloud-amd64"];
+const LIBVIRT_PACKAGES: [&str; 7] = [
+    "vagrant",
+    "vagrant-libvirt",
+    "qemu-system-x86",
+    "qemu-utils",
+    "libvirt-daemon-system",
+    "dnsmasq-base",
+    "linux-image-cloud-amd64",
+];
 
 /// A developer's machine with Vagrant and a checkout in which everything is built.
 struct Workstation {
@@ -24,7 +31,12 @@ struct Workstation {
 impl Workstation {
     /// Boots a host with `packages`. The command `image` builds the machine image from a Debian
     /// archive that includes the packages `of`.
-    fn new(provider: &'static str, packages: &[&str], image: &str, of: &[&str]) -> Option<Workstation> {
+    fn new(
+        provider: &'static str,
+        packages: &[&str],
+        image: &str,
+        of: &[&str],
+    ) -> Option<Workstation> {
         let hosts = Hosts::for_case(1, packages)?;
         let script = r#"set -e
             release=$2/root/project/target/$(uname -m)-unknown-linux-gnu/release
@@ -51,10 +63,14 @@ impl Workstation {
     /// Runs a command in the project directory as a user would, and returns its output and exit
     /// code.
     fn line(&self, line: &str) -> (String, i32) {
-        let environment = format!("PATH=$PATH:$(echo $PWD/target/*/release) VAGRANT_DEFAULT_PROVIDER={} NO_COLOR=1", self.provider);
+        let environment = format!(
+            "PATH=$PATH:$(echo $PWD/target/*/release) VAGRANT_DEFAULT_PROVIDER={} NO_COLOR=1",
+            self.provider
+        );
         let line = format!("cd project && export {environment}; {line}");
         let output = self.hosts.run(0, &line).unwrap();
-        let words = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
+        let words = String::from_utf8_lossy(&output.stdout).into_owned()
+            + &String::from_utf8_lossy(&output.stderr);
         (words, output.status.code().unwrap_or(-1))
     }
 
@@ -70,7 +86,10 @@ impl Workstation {
     fn tries(&self, line: &str) {
         let words = self.sh(line);
         for step in ["up", "plan", "apply", "apply again", "no changes", "check", "destroy"] {
-            assert!(words.lines().any(|line| line.starts_with(step) && line.contains(" done ")), "no {step}:\n{words}");
+            assert!(
+                words.lines().any(|line| line.starts_with(step) && line.contains(" done ")),
+                "no {step}:\n{words}"
+            );
         }
         println!("{words}");
         assert_eq!(self.sh("docker ps --all --quiet; ls vagrant/logs/*/1-up.log | wc -l"), "1\n");
@@ -81,18 +100,32 @@ impl Workstation {
 fn vagrant_up_gives_the_cluster() {
     let Some(desk) = Workstation::with_docker(&[]) else { return };
     let all = commands();
-    let up = all.iter().find(|line| line.contains("vagrant up")).expect("the README boots machines");
+    let up =
+        all.iter().find(|line| line.contains("vagrant up")).expect("the README boots machines");
     desk.sh(up);
 
-    let inventory: Value = serde_json::from_str(&desk.sh("engine inventory -i vagrant/ --list 2>/dev/null")).unwrap();
-    assert_eq!(inventory["loom"]["hosts"], serde_json::json!(["loom-0", "loom-1", "loom-2", "loom-3"]));
+    let inventory: Value =
+        serde_json::from_str(&desk.sh("engine inventory -i vagrant/ --list 2>/dev/null")).unwrap();
+    assert_eq!(
+        inventory["loom"]["hosts"],
+        serde_json::json!(["loom-0", "loom-1", "loom-2", "loom-3"])
+    );
     for index in 0..4 {
-        assert_eq!(inventory["_meta"]["hostvars"][format!("loom-{index}")]["private_ip"], format!("172.31.99.{}", 10 + index));
+        assert_eq!(
+            inventory["_meta"]["hostvars"][format!("loom-{index}")]["private_ip"],
+            format!("172.31.99.{}", 10 + index)
+        );
     }
     for index in 0..4 {
-        let status: Value =
-            serde_json::from_str(&desk.sh(&format!("curl -sS --max-time 5 http://172.31.99.{}:9999/status", 10 + index))).unwrap();
-        assert_eq!((status["peers"].as_array().unwrap().len(), &status["validators"]), (3, &4.into()), "{status}");
+        let status: Value = serde_json::from_str(
+            &desk.sh(&format!("curl -sS --max-time 5 http://172.31.99.{}:9999/status", 10 + index)),
+        )
+        .unwrap();
+        assert_eq!(
+            (status["peers"].as_array().unwrap().len(), &status["validators"]),
+            (3, &4.into()),
+            "{status}"
+        );
     }
     for line in all.iter().filter(|line| line.contains("-i vagrant/")) {
         desk.sh(line);
@@ -101,25 +134,37 @@ fn vagrant_up_gives_the_cluster() {
 
     desk.sh("cd vagrant && vagrant halt loom-2");
     let (words, code) = desk.line("engine plan -i vagrant/ playbooks/loom/site.yaml");
-    assert!(code == 1 && words.contains("machine `loom-2` (stopped) does not run"), "{code}: {words}");
+    assert!(
+        code == 1 && words.contains("machine `loom-2` (stopped) does not run"),
+        "{code}: {words}"
+    );
 }
 
 #[test]
 fn a_playbook_is_tried_on_fresh_machines() {
     let Some(desk) = Workstation::with_docker(&[]) else { return };
     let all = commands();
-    let line = all.iter().find(|line| line.starts_with("vagrant/try")).expect("the README tries a playbook");
+    let line = all
+        .iter()
+        .find(|line| line.starts_with("vagrant/try"))
+        .expect("the README tries a playbook");
     desk.tries(&format!("NODES=2 {line}"));
 
     // A failing playbook is reported, and its machines are removed too.
     desk.sh("printf -- '- hosts: bad\\n  tasks:\\n    - command: \"false\"\\n' >bad.yaml");
     let (words, code) = desk.line("NODES=1 vagrant/try bad.yaml");
-    assert!(code == 1 && words.contains("apply        FAILED") && !words.contains("apply again"), "{code}: {words}");
+    assert!(
+        code == 1 && words.contains("apply        FAILED") && !words.contains("apply again"),
+        "{code}: {words}"
+    );
     assert_eq!(desk.sh("docker ps --all --quiet"), "");
 
     // A playbook that does not run on machines is rejected before any are booted.
     let (words, code) = desk.line("vagrant/try geth");
-    assert!(code == 1 && words.contains("geth runs in Kubernetes") && !words.contains("up "), "{code}: {words}");
+    assert!(
+        code == 1 && words.contains("geth runs in Kubernetes") && !words.contains("up "),
+        "{code}: {words}"
+    );
 }
 
 #[test]
@@ -156,7 +201,11 @@ fn swarm_is_tried() {
 #[test]
 #[ignore = "takes ten minutes: processors are emulated"]
 fn virtual_machines_become_the_cluster() {
-    let Some(desk) = Workstation::new("libvirt", &LIBVIRT_PACKAGES, include_str!("vagrant/box.sh"), &[]) else { return };
+    let Some(desk) =
+        Workstation::new("libvirt", &LIBVIRT_PACKAGES, include_str!("vagrant/box.sh"), &[])
+    else {
+        return;
+    };
     println!("{}", desk.sh("NODES=2 vagrant/try loom"));
 }
 
@@ -164,7 +213,13 @@ fn virtual_machines_become_the_cluster() {
 fn a_vagrantfile_without_vagrant_is_explained() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("Vagrantfile"), "").unwrap();
-    let engine = Program::engine(["inventory", "-i", ".", "--list"], folder.path(), folder.path()).with("PATH", folder.path());
+    let engine = Program::engine(["inventory", "-i", ".", "--list"], folder.path(), folder.path())
+        .with("PATH", folder.path());
     let run = engine.run().expect(1);
-    assert!(run.err.contains("only where `vagrant` is installed") && run.err.contains("hint: install Vagrant"), "{}", run.err);
+    assert!(
+        run.err.contains("only where `vagrant` is installed")
+            && run.err.contains("hint: install Vagrant"),
+        "{}",
+        run.err
+    );
 }

@@ -55,7 +55,10 @@ fn nobody_is_shut_out() {
     let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
     write("hosts.yaml", &hosts.inventory("ubuntu"));
     write("site.yaml", SITE);
-    write("harden.sh", "#!/bin/sh\nsed -i 's/^ubuntu:[^:]*:/ubuntu:!:/' /etc/shadow; rm -r ~ubuntu/.ssh\n");
+    write(
+        "harden.sh",
+        "#!/bin/sh\nsed -i 's/^ubuntu:[^:]*:/ubuntu:!:/' /etc/shadow; rm -r ~ubuntu/.ssh\n",
+    );
     let apply = |code, change: &str| {
         let change = format!("change={change}");
         let args = ["apply", "--yes", "-i", "hosts.yaml", "-T", "3", "-e", &change];
@@ -70,7 +73,10 @@ fn nobody_is_shut_out() {
     let said = apply(0, "firewall");
     assert!(said.contains("no changes") || !said.contains("left open"), "{said}");
     let said = apply(3, "rule");
-    assert!(said.contains("what was there was put back") && said.contains("as before: firewall rule"), "{said}");
+    assert!(
+        said.contains("what was there was put back") && said.contains("as before: firewall rule"),
+        "{said}"
+    );
     sh("ufw disable");
 
     for (change, kept) in [
@@ -84,13 +90,19 @@ fn nobody_is_shut_out() {
         ("mode", "directory /home/ubuntu"),
     ] {
         let said = apply(3, change);
-        assert!(said.contains("what was there was put back") && said.contains(&format!("as before: {kept}")), "{change}: {said}");
+        assert!(
+            said.contains("what was there was put back")
+                && said.contains(&format!("as before: {kept}")),
+            "{change}: {said}"
+        );
     }
 
     // The host keeps no rollback data for `raw` tasks.
     let said = apply(0, "raw");
     assert!(said.contains("whether this run has shut it is not known"), "{said}");
-    sh("echo 'ubuntu ALL=(ALL) NOPASSWD:ALL' >/etc/sudoers.d/ubuntu; chmod 440 /etc/sudoers.d/ubuntu");
+    sh(
+        "echo 'ubuntu ALL=(ALL) NOPASSWD:ALL' >/etc/sudoers.d/ubuntu; chmod 440 /etc/sudoers.d/ubuntu",
+    );
 
     let said = apply(0, "port");
     assert!(said.contains("set `ansible_port: 2222`"), "{said}");

@@ -1,5 +1,6 @@
-//! One task over every connection type and `become` method, on a host that has no agent yet. `tests/run` repeats these tests with the
-//! optimised program, once with its agents alongside and once with them embedded.
+//! One task over every connection type and `become` method, on a host that has no agent yet.
+//! `tests/run` repeats these tests with the optimised program, once with its agents alongside and
+//! once with them embedded.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -33,7 +34,11 @@ fn host() -> Option<Hosts> {
     for program in agents().into_iter().chain([built("engine")]) {
         std::fs::copy(&program, srv.join(program.file_name().unwrap())).unwrap();
     }
-    std::fs::write(srv.join("site.yaml"), format!("- hosts: all\n  gather_facts: false\n  tasks:\n{TASKS}")).unwrap();
+    std::fs::write(
+        srv.join("site.yaml"),
+        format!("- hosts: all\n  gather_facts: false\n  tasks:\n{TASKS}"),
+    )
+    .unwrap();
     hosts.sh(0, "echo 'permit nopass root' >/etc/doas.conf");
     Some(hosts)
 }
@@ -41,12 +46,14 @@ fn host() -> Option<Hosts> {
 fn apply(hosts: &Hosts, inventory: &str, arguments: &[&str]) {
     let (folder, site) = (hosts.folder(), hosts.root(0).join("srv/site.yaml"));
     std::fs::write(folder.join("delivery.yaml"), inventory).unwrap();
-    let arguments = [&["apply", "--yes", "-i", "delivery.yaml", site.to_str().unwrap()], arguments].concat();
+    let arguments =
+        [&["apply", "--yes", "-i", "delivery.yaml", site.to_str().unwrap()], arguments].concat();
     let path = format!("{}:{}", folder.display(), std::env::var("PATH").unwrap());
     Program::engine(arguments, folder, folder).with("PATH", path).run().expect(0);
 }
 
-/// Asserts that the task ran as `user` and that the host received a small agent, if any. Then removes the evidence and the agents.
+/// Asserts that the task ran as `user` and that the host received a small agent, if any. Then
+/// removes the evidence and the agents.
 #[track_caller]
 fn check_and_reset(hosts: &Hosts, case: &str, user: &str, expects_upload: bool) {
     assert_eq!(hosts.sh(0, "cat /var/tmp/ran-as && rm /var/tmp/ran-as").trim(), user, "{case}");
@@ -54,7 +61,10 @@ fn check_and_reset(hosts: &Hosts, case: &str, user: &str, expects_upload: bool) 
     let sizes: Vec<u64> = sizes.lines().map(|size| size.parse().unwrap()).collect();
     let program = std::fs::metadata(built("engine")).unwrap().len();
     assert_eq!(!sizes.is_empty(), expects_upload, "{case}");
-    assert!(sizes.iter().all(|size| *size < program * 6 / 10), "{case}: agents of {sizes:?} bytes, a program of {program}");
+    assert!(
+        sizes.iter().all(|size| *size < program * 6 / 10),
+        "{case}: agents of {sizes:?} bytes, a program of {program}"
+    );
 }
 
 #[test]
@@ -65,7 +75,8 @@ fn ssh_with_every_become_method_and_compression() {
         apply(&hosts, &inventory, &["-b", "--become-user", "carol", "--become-method", method]);
         check_and_reset(&hosts, method, "carol", true);
     }
-    // Each step leaves the host with a worse decompressor: xz (for embedded agents), gzip, and none.
+    // Each step leaves the host with a worse decompressor: xz (for embedded agents), gzip, and
+    // none.
     for removed in ["/usr/lib/apt/apt-helper /usr/bin/zstd", "/usr/bin/xz", "/bin/gzip"] {
         hosts.sh(0, &format!("rm -f {removed}"));
         apply(&hosts, &inventory, &[]);
@@ -85,7 +96,8 @@ fn local_with_every_become_method() {
     }
 }
 
-/// Writes a stand-in for a container client. It accepts only `arguments`, and runs the command after them in the tree `root`.
+/// Writes a stand-in for a container client. It accepts only `arguments`, and runs the command
+/// after them in the tree `root`.
 fn write_client(path: &Path, arguments: &str, root: &Path) {
     let script = format!(
         "#!/bin/sh\nfor word in {arguments}; do [ \"$1\" = \"$word\" ] || exit 125; shift; done\nexec chroot {} \"$@\"\n",
@@ -100,7 +112,10 @@ fn containers_and_sockets() {
     let Some(hosts) = host() else { return };
     let root = hosts.root(0);
     let inventory = |connection: &str, address: &Path| {
-        format!("all: {{hosts: {{web: {{ansible_connection: {connection}, ansible_host: {}}}}}}}", address.display())
+        format!(
+            "all: {{hosts: {{web: {{ansible_connection: {connection}, ansible_host: {}}}}}}}",
+            address.display()
+        )
     };
     for (connection, client, arguments) in CONTAINER_CLIENTS {
         write_client(&hosts.folder().join(client), arguments, root);

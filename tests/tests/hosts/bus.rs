@@ -13,7 +13,8 @@ fn contains_text(all: &[u8], text: &str) -> bool {
     all.windows(text.len()).any(|part| part == text.as_bytes())
 }
 
-const OUTBOUND_INVENTORY: &str = "all:\n  hosts:\n    edge:\n      ansible_connection: bus\n      ansible_user: root\n";
+const OUTBOUND_INVENTORY: &str =
+    "all:\n  hosts:\n    edge:\n      ansible_connection: bus\n      ansible_user: root\n";
 
 #[test]
 fn a_host_that_connects_outward_is_applied_to_and_nobody_reads_along() {
@@ -23,13 +24,20 @@ fn a_host_that_connects_outward_is_applied_to_and_nobody_reads_along() {
     let heard = bus.tap();
     let made = bus.path("made");
     // The content is chosen so that compression alone would not hide it.
-    let tasks = format!("    - copy: {{dest: {}, content: 'the-password-of-the-shop'}}\n      register: made\n", made.display());
+    let tasks = format!(
+        "    - copy: {{dest: {}, content: 'the-password-of-the-shop'}}\n      register: made\n",
+        made.display()
+    );
     let first = bus.apply(OUTBOUND_INVENTORY, &tasks, &[]).expect(0);
     assert!(said(&first).contains("1 changed"), "{}", said(&first));
     assert_eq!(std::fs::read_to_string(&made).unwrap(), "the-password-of-the-shop");
     assert!(said(&bus.apply(OUTBOUND_INVENTORY, &tasks, &[]).expect(0)).contains("no changes"));
     let all = heard.lock().unwrap().clone();
-    assert!(contains_text(&all, "engine.tunnel.") && all.len() > 100_000, "{} bytes crossed the bus", all.len());
+    assert!(
+        contains_text(&all, "engine.tunnel.") && all.len() > 100_000,
+        "{} bytes crossed the bus",
+        all.len()
+    );
     for secret in ["the-password-of-the-shop", made.to_str().unwrap(), "ENGINE-AGENT"] {
         assert!(!contains_text(&all, secret), "`{secret}` can be read on the bus");
     }
@@ -51,17 +59,24 @@ fn a_run_outlives_a_broker_that_starts_anew() {
     bus.trust(&["edge"]);
     let _edge = bus.work("edge", &["agent"]);
     let mark = bus.path("mark");
-    let tasks: String = (0..8).map(|n| format!("    - shell: echo {n} >>{}; sleep 0.5\n", mark.display())).collect();
+    let tasks: String = (0..8)
+        .map(|n| format!("    - shell: echo {n} >>{}; sleep 0.5\n", mark.display()))
+        .collect();
     let run = std::thread::scope(|scope| {
         let applied = scope.spawn(|| bus.apply(OUTBOUND_INVENTORY, &tasks, &[]));
-        soon(|| std::fs::read_to_string(&mark).ok().filter(|text| text.contains('2'))).expect("it is under way");
+        soon(|| std::fs::read_to_string(&mark).ok().filter(|text| text.contains('2')))
+            .expect("it is under way");
         bus.stop(0);
         std::thread::sleep(Duration::from_secs(1));
         bus.start(0);
         applied.join().unwrap()
     });
     run.expect(0);
-    assert_eq!(std::fs::read_to_string(&mark).unwrap(), "0\n1\n2\n3\n4\n5\n6\n7\n", "each once, in order");
+    assert_eq!(
+        std::fs::read_to_string(&mark).unwrap(),
+        "0\n1\n2\n3\n4\n5\n6\n7\n",
+        "each once, in order"
+    );
 }
 
 #[test]
@@ -70,23 +85,36 @@ fn a_run_whose_controller_dies_goes_on_elsewhere() {
     bus.introduce(&["desk", "spare"], &["edge"]);
     let _edge = bus.work("edge", &["agent"]);
     let mark = bus.path("mark");
-    let task = |number: usize| format!("    - shell: sleep 1; echo {number} >>{}\n", mark.display());
-    let tasks = format!("- hosts: all\n  gather_facts: false\n  tasks:\n{}", (0..3).map(task).collect::<String>());
+    let task =
+        |number: usize| format!("    - shell: sleep 1; echo {number} >>{}\n", mark.display());
+    let tasks = format!(
+        "- hosts: all\n  gather_facts: false\n  tasks:\n{}",
+        (0..3).map(task).collect::<String>()
+    );
     let (inventory, jobs) = ("hosts.yaml", "jobs: [{name: others, every: 1m, take_over: true}]\n");
     let git = |name: &str, words: &[&str]| {
         let mut line = std::process::Command::new("git");
-        line.current_dir(bus.path(name).join("shop")).args(["-c", "user.name=me", "-c", "user.email=me@here"]).args(words);
+        line.current_dir(bus.path(name).join("shop"))
+            .args(["-c", "user.name=me", "-c", "user.email=me@here"])
+            .args(words);
         // Fixed dates give both clones the same commit ID.
-        line.env("GIT_AUTHOR_DATE", "2026-01-01T00:00:00Z").env("GIT_COMMITTER_DATE", "2026-01-01T00:00:00Z");
+        line.env("GIT_AUTHOR_DATE", "2026-01-01T00:00:00Z")
+            .env("GIT_COMMITTER_DATE", "2026-01-01T00:00:00Z");
         assert!(line.status().unwrap().success(), "{words:?}");
     };
     for name in ["desk", "spare"] {
         let shop = bus.path(name).join("shop");
         std::fs::create_dir(&shop).unwrap();
-        for (file, text) in [(inventory, OUTBOUND_INVENTORY), ("site.yaml", &tasks), ("serve.yaml", jobs)] {
+        for (file, text) in
+            [(inventory, OUTBOUND_INVENTORY), ("site.yaml", &tasks), ("serve.yaml", jobs)]
+        {
             std::fs::write(shop.join(file), text).unwrap();
         }
-        for words in [&["init", "-q"][..], &["remote", "add", "origin", "https://git.example.org/shop.git"], &["add", "."]] {
+        for words in [
+            &["init", "-q"][..],
+            &["remote", "add", "origin", "https://git.example.org/shop.git"],
+            &["add", "."],
+        ] {
             git(name, words);
         }
         git(name, &["commit", "-q", "-m", "one"]);
@@ -105,17 +133,32 @@ fn a_run_whose_controller_dies_goes_on_elsewhere() {
     drop(run);
     git("spare", &["commit", "-q", "--allow-empty", "-m", "two"]);
     let (code, told) = look();
-    assert!(code == Some(5) && told.contains("waits until the repository here is at its commit"), "{code:?} {told}");
+    assert!(
+        code == Some(5) && told.contains("waits until the repository here is at its commit"),
+        "{code:?} {told}"
+    );
     git("spare", &["reset", "-q", "--hard", "HEAD~1"]);
     let (code, told) = look();
-    assert!(code == Some(0) && told.contains("is gone; its run on git.example.org/shop/site.yaml goes on here"), "{code:?} {told}");
+    assert!(
+        code == Some(0)
+            && told.contains("is gone; its run on git.example.org/shop/site.yaml goes on here"),
+        "{code:?} {told}"
+    );
     assert_eq!(marks(), "0\n1\n2\n");
     assert_eq!(look(), (Some(0), String::new()));
 
     // A run that finished without reporting it to the bus is not repeated.
-    let mut ended = bus.run("spare", "shop", &["apply", "--yes", "-i", inventory, "--take-over", "20260101T000000Z-0001"]);
+    let mut ended = bus.run(
+        "spare",
+        "shop",
+        &["apply", "--yes", "-i", inventory, "--take-over", "20260101T000000Z-0001"],
+    );
     assert_eq!(ended.wait(), Some(0));
-    assert!(bus.said("spare").contains("no host knows of the run 20260101T000000Z-0001"), "{}", bus.said("spare"));
+    assert!(
+        bus.said("spare").contains("no host knows of the run 20260101T000000Z-0001"),
+        "{}",
+        bus.said("spare")
+    );
     assert_eq!(marks(), "0\n1\n2\n");
 
     // A run that the user interrupted is not taken over.
@@ -164,12 +207,18 @@ fn workers_reach_the_hosts_of_their_site() {
     bus.apply(&inventory, tasks, &["-b"]).expect(0);
     // Use more hosts than the worker's initial limit on open files allows.
     let (head, _) = inventory.split_once("    node-0:").unwrap();
-    let names: String = (0..10).map(|name| format!("    name-{name}: {{ansible_host: {}}}\n", hosts.address(name % 2))).collect();
+    let names: String = (0..10)
+        .map(|name| format!("    name-{name}: {{ansible_host: {}}}\n", hosts.address(name % 2)))
+        .collect();
     bus.apply(&format!("{head}{names}"), "    - ping:\n", &[]).expect(0);
 
     let placed = inventory.replace("  vars:\n", "  vars:\n    engine_site: east\n");
     let alone = bus.apply(&placed, tasks, &[]);
-    assert!(alone.code == 4 && said(&alone).contains("no worker for site `east`"), "{}", said(&alone));
+    assert!(
+        alone.code == 4 && said(&alone).contains("no worker for site `east`"),
+        "{}",
+        said(&alone)
+    );
     let _east = bus.work("east-1", &["worker", "--site", "east"]);
     bus.apply(&placed, tasks, &[]).expect(0);
 }
@@ -181,7 +230,11 @@ fn an_enrolled_host_needs_no_login() {
     bus.line("desk");
     let (desk, url) = (bus.path("desk"), bus.url());
     std::fs::write(desk.join("hosts.yaml"), hosts.inventory("ubuntu")).unwrap();
-    let enroll = || Program::engine(["enroll", "all", "--to", &url, "--yes", "-i", "hosts.yaml"], &desk, &desk).run().expect(0);
+    let enroll = || {
+        Program::engine(["enroll", "all", "--to", &url, "--yes", "-i", "hosts.yaml"], &desk, &desk)
+            .run()
+            .expect(0)
+    };
     enroll();
     assert!(said(&enroll()).contains("no changes"));
     let outward = "all:\n  hosts:\n    node-0:\n      ansible_connection: bus\n";

@@ -26,14 +26,22 @@ impl Case {
     /// Applies these tasks to every host of an inventory.
     fn apply(&self, inventory: &str, tasks: &str, args: &[&str]) -> Run {
         std::fs::write(self.path("hosts.yaml"), inventory).unwrap();
-        std::fs::write(self.path("site.yaml"), format!("- hosts: all\n  gather_facts: false\n  tasks:\n{tasks}")).unwrap();
+        std::fs::write(
+            self.path("site.yaml"),
+            format!("- hosts: all\n  gather_facts: false\n  tasks:\n{tasks}"),
+        )
+        .unwrap();
         let all = ["apply", "--yes", "-i", "hosts.yaml", "site.yaml"].iter().chain(args);
         Program::engine(all, self.folder.path(), self.folder.path()).run()
     }
 
     /// Counts the logins that sshd has accepted.
     fn logins(&self, index: usize) -> usize {
-        self.hosts.sh(index, "journalctl -u ssh --no-pager | grep -c 'Accepted publickey'").trim().parse().unwrap()
+        self.hosts
+            .sh(index, "journalctl -u ssh --no-pager | grep -c 'Accepted publickey'")
+            .trim()
+            .parse()
+            .unwrap()
     }
 }
 
@@ -53,19 +61,27 @@ fn users_become_root_or_stay_themselves() {
     case.hosts.sh(0, "rm /root/who-i-am /home/*/who-i-am");
 
     // A password from a variable, then from a file.
-    let with =
-        |password: &str| case.hosts.inventory("carol").replace("  vars:\n", &format!("  vars:\n    ansible_become_password: {password}\n"));
+    let with = |password: &str| {
+        case.hosts
+            .inventory("carol")
+            .replace("  vars:\n", &format!("  vars:\n    ansible_become_password: {password}\n"))
+    };
     case.apply(&with(CAROLS_PASSWORD), WHO, &["-b"]).expect(0);
     assert_eq!(case.hosts.sh(0, "cat /root/who-i-am").trim(), "root");
     std::fs::write(case.path("password"), CAROLS_PASSWORD).unwrap();
-    case.apply(&case.hosts.inventory("carol"), WHO, &["-b", "--become-password-file", "password"]).expect(0);
+    case.apply(&case.hosts.inventory("carol"), WHO, &["-b", "--become-password-file", "password"])
+        .expect(0);
 
     let none = case.apply(&case.hosts.inventory("carol"), WHO, &["-b"]);
     assert!(none.code != 0 && none.err.contains("password"), "{}", none.err);
     let wrong = case.apply(&with("wrong"), WHO, &["-b"]);
     assert!(wrong.code != 0 && wrong.err.contains("password"), "{}", wrong.err);
     for run in [&none, &wrong] {
-        assert!(!run.err.contains("wrong\n") && !run.err.contains(CAROLS_PASSWORD), "a password is shown: {}", run.err);
+        assert!(
+            !run.err.contains("wrong\n") && !run.err.contains(CAROLS_PASSWORD),
+            "a password is shown: {}",
+            run.err
+        );
     }
     let journal = case.hosts.sh(0, "journalctl --no-pager");
     assert!(!journal.contains(CAROLS_PASSWORD), "a password is in the host's journal");
@@ -95,7 +111,10 @@ fn a_host_behind_another_is_reached_and_a_second_run_reuses_the_connection() {
         case.hosts.key().display()
     );
     case.apply(&inventory, "    - copy: {content: behind, dest: ~/behind}\n", &[]).expect(0);
-    assert_eq!(std::fs::read_to_string(case.hosts.root(1).join("home/ubuntu/behind")).unwrap(), "behind");
+    assert_eq!(
+        std::fs::read_to_string(case.hosts.root(1).join("home/ubuntu/behind")).unwrap(),
+        "behind"
+    );
 }
 
 #[test]
@@ -113,27 +132,44 @@ fn what_goes_wrong_is_said() {
     settings.add_filter(r"SHA256:[\w+/]+", "SHA256:[key]");
     let expect = |name: &str, run: Run| {
         assert_ne!(run.code, 0, "{name}: nothing was wrong:\n{}", run.err);
-        settings.bind(|| insta::assert_snapshot!(name, format!("exit code {}\n{}{}", run.code, run.err, run.out)));
+        settings.bind(|| {
+            insta::assert_snapshot!(name, format!("exit code {}\n{}{}", run.code, run.err, run.out))
+        });
     };
     let ping = "    - ping:\n";
 
-    std::process::Command::new("ssh-keygen").args(["-q", "-t", "ed25519", "-N", "", "-f"]).arg(case.path("other")).status().unwrap();
-    let other = good.replace(&*case.hosts.key().to_string_lossy(), &case.path("other").to_string_lossy());
+    std::process::Command::new("ssh-keygen")
+        .args(["-q", "-t", "ed25519", "-N", "", "-f"])
+        .arg(case.path("other"))
+        .status()
+        .unwrap();
+    let other =
+        good.replace(&*case.hosts.key().to_string_lossy(), &case.path("other").to_string_lossy());
     expect("wrong_key", case.apply(&other, ping, &[]));
     let unknown = good.replace(&*case.hosts.known_hosts().to_string_lossy(), "/dev/null");
     expect("unknown_host_key", case.apply(&unknown, ping, &[]));
-    expect("wrong_user", case.apply(&good.replace("ansible_user: root", "ansible_user: nobody"), ping, &[]));
-    let carol = case.hosts.inventory("carol").replace("  vars:\n", "  vars:\n    ansible_become_password: wrong\n");
+    expect(
+        "wrong_user",
+        case.apply(&good.replace("ansible_user: root", "ansible_user: nobody"), ping, &[]),
+    );
+    let carol = case
+        .hosts
+        .inventory("carol")
+        .replace("  vars:\n", "  vars:\n    ansible_become_password: wrong\n");
     expect("wrong_sudo_password", case.apply(&carol, ping, &["-b"]));
     expect("missing_sudo_password", case.apply(&case.hosts.inventory("carol"), ping, &["-b"]));
 
     case.hosts.sh(0, "mkdir /mnt/small && mount -t tmpfs -o size=64k tmpfs /mnt/small");
     std::fs::write(case.path("large"), vec![b'x'; 1 << 20]).unwrap();
-    expect("disk_full", case.apply(&good, "    - copy: {src: large, dest: /mnt/small/large}\n", &[]));
+    expect(
+        "disk_full",
+        case.apply(&good, "    - copy: {src: large, dest: /mnt/small/large}\n", &[]),
+    );
     assert_eq!(case.hosts.sh(0, "ls -A /mnt/small").trim(), "", "a piece of the file is left");
 
     // The timeout is long enough for the kernel to find that no host has this address.
-    let absent = good.replace(&case.hosts.address(0), &case.hosts.address(0).replace(".10", ".200"));
+    let absent =
+        good.replace(&case.hosts.address(0), &case.hosts.address(0).replace(".10", ".200"));
     expect("absent_host", case.apply(&absent, ping, &["-T", "20"]));
 }
 
@@ -149,7 +185,10 @@ fn the_others_go_on_when_an_agent_or_a_connection_dies() {
         case.hosts.sh(1, "pkill -x sleep -u ubuntu; true");
         std::thread::scope(|scope| {
             let run = scope.spawn(|| case.apply(&inventory, slow, &[]));
-            case.hosts.sh(1, "for i in $(seq 600); do pgrep -x sleep -u ubuntu && exit; sleep 0.1; done; exit 1");
+            case.hosts.sh(
+                1,
+                "for i in $(seq 600); do pgrep -x sleep -u ubuntu && exit; sleep 0.1; done; exit 1",
+            );
             case.hosts.sh(1, line);
             run.join().unwrap().expect(4)
         })
@@ -179,7 +218,11 @@ fn a_file_tree_and_a_container_are_hosts_too() {
         case.path("calls").display()
     );
     std::fs::write(case.path("docker"), docker).unwrap();
-    std::fs::set_permissions(case.path("docker"), std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
+    std::fs::set_permissions(
+        case.path("docker"),
+        std::os::unix::fs::PermissionsExt::from_mode(0o755),
+    )
+    .unwrap();
     let inventory = format!(
         "all:\n  hosts:\n    tree: {{ansible_connection: community.general.chroot, ansible_host: {root}}}\n    \
          web: {{ansible_connection: community.docker.docker, ansible_docker_executable: {}, ansible_user: root}}\n",
@@ -194,7 +237,10 @@ fn a_file_tree_and_a_container_are_hosts_too() {
         case.path("large").display()
     );
     case.apply(&inventory, &tasks, &[]).expect(0);
-    assert_eq!(case.hosts.sh(0, "cat /srv/tree /srv/web; cat /srv/large-* | wc -c"), "of tree of web 18874368\n");
+    assert_eq!(
+        case.hosts.sh(0, "cat /srv/tree /srv/web; cat /srv/large-* | wc -c"),
+        "of tree of web 18874368\n"
+    );
     let calls = std::fs::read_to_string(case.path("calls")).unwrap();
     assert!(calls.starts_with("exec -i -u root web sh -c "), "{calls}");
     let again = case.apply(&inventory, &tasks, &[]).expect(0);
@@ -212,8 +258,12 @@ fn an_agent_answers_at_a_socket() {
     let root = case.hosts.root(0).to_path_buf();
     std::fs::copy(tests::program::built("engine"), root.join("srv/engine")).unwrap();
     case.hosts.sh(0, SOCKET);
-    let inventory = format!("web: {{hosts: {{web1: {{ansible_connection: socket, ansible_host: {}/srv/agent.sock}}}}}}\n", root.display());
-    let tasks = "    - copy: {content: here, dest: /srv/said}\n    - command: id -un\n      become: true\n";
+    let inventory = format!(
+        "web: {{hosts: {{web1: {{ansible_connection: socket, ansible_host: {}/srv/agent.sock}}}}}}\n",
+        root.display()
+    );
+    let tasks =
+        "    - copy: {content: here, dest: /srv/said}\n    - command: id -un\n      become: true\n";
     case.apply(&inventory, tasks, &[]).expect(0);
     assert_eq!(case.hosts.sh(0, "cat /srv/said"), "here");
     let run = case.apply(&inventory, "    - raw: id\n", &[]).expect(3);
@@ -252,7 +302,11 @@ const TWO_USERS: &str = r#"
 fn a_plan_goes_on_over_the_connections_of_other_users() {
     let Some(case) = Case::new(1) else { return };
     // An `ansible_user` in the inventory would override `remote_user` in every play.
-    std::fs::write(case.path("hosts.yaml"), case.hosts.inventory("root").replace("    ansible_user: root\n", "")).unwrap();
+    std::fs::write(
+        case.path("hosts.yaml"),
+        case.hosts.inventory("root").replace("    ansible_user: root\n", ""),
+    )
+    .unwrap();
     std::fs::write(case.path("site.yaml"), TWO_USERS).unwrap();
     let key = format!("key={}.pub", case.hosts.key().display());
     let engine = |args: &[&str]| {
@@ -260,10 +314,19 @@ fn a_plan_goes_on_over_the_connections_of_other_users() {
         Program::engine(all, case.folder.path(), case.folder.path()).run()
     };
     let plan = engine(&["plan", "--detailed-exitcode"]).expect(2);
-    let told = ["+ user deploy", "/home/deploy/note  content \"deploy Debian\"", "line 2 \"two\"", "line 3 \"three\"", "+four"];
+    let told = [
+        "+ user deploy",
+        "/home/deploy/note  content \"deploy Debian\"",
+        "line 2 \"two\"",
+        "line 3 \"three\"",
+        "+four",
+    ];
     assert!(told.iter().all(|part| plan.out.contains(part)), "{}", plan.out);
     engine(&["apply", "--yes"]).expect(0);
-    assert_eq!(case.hosts.sh(0, "cat /srv/one /home/deploy/note"), "one\ntwo\nfour\ndeploy Debian\n");
+    assert_eq!(
+        case.hosts.sh(0, "cat /srv/one /home/deploy/note"),
+        "one\ntwo\nfour\ndeploy Debian\n"
+    );
 }
 
 /// Adds a key to an existing account and a second port to sshd.
@@ -293,7 +356,11 @@ const OTHER_WAYS: &str = r#"
 #[test]
 fn a_plan_goes_on_where_it_opens_the_way_itself() {
     let Some(case) = Case::new(1) else { return };
-    std::fs::write(case.path("hosts.yaml"), case.hosts.inventory("root").replace("    ansible_user: root\n", "")).unwrap();
+    std::fs::write(
+        case.path("hosts.yaml"),
+        case.hosts.inventory("root").replace("    ansible_user: root\n", ""),
+    )
+    .unwrap();
     std::fs::write(case.path("site.yaml"), OTHER_WAYS).unwrap();
     case.hosts.sh(0, "useradd -m ops");
     let key = format!("key={}.pub", case.hosts.key().display());
@@ -307,5 +374,8 @@ fn a_plan_goes_on_where_it_opens_the_way_itself() {
     let warned = ["refused the login of `ops`: its plan goes on", "port 2222: its plan goes on"];
     assert!(warned.iter().all(|part| plan.err.contains(part)), "{}", plan.err);
     engine(&["apply", "--yes"]).expect(0);
-    assert_eq!(case.hosts.sh(0, "cat /home/ops/note; stat -c %U /home/ops/note"), "one\ntwo\nops\n");
+    assert_eq!(
+        case.hosts.sh(0, "cat /home/ops/note; stat -c %U /home/ops/note"),
+        "one\ntwo\nops\n"
+    );
 }

@@ -24,22 +24,42 @@ fn a_container_stays_until_its_successor_runs() {
     let (before, id) = (bench.sh(LIST_CONTAINERS), bench.sh("docker inspect -f '{{.Id}}' web"));
     for (change, why) in [
         ("published_ports: ['8081:80']", "port is already allocated"),
-        ("mounts: [{type: bind, source: /srv/nowhere, target: /goods}]", "bind source path does not exist"),
+        (
+            "mounts: [{type: bind, source: /srv/nowhere, target: /goods}]",
+            "bind source path does not exist",
+        ),
         ("command: [sh, -c, 'echo a slip of the pen; exit 3']", "a slip of the pen"),
         ("command: [nothing-of-the-kind]", "nothing-of-the-kind"),
     ] {
-        let task = format!("- docker_container: {{name: web, image: 'box:1', stop_timeout: 1, {change}}}\n");
+        let task = format!(
+            "- docker_container: {{name: web, image: 'box:1', stop_timeout: 1, {change}}}\n"
+        );
         let run = bench.engine(&["apply", "--yes"], &task).expect(3);
         let said = format!("{}{}", run.out, run.err);
-        assert!(said.contains(why) && said.contains("the container web is as it was before"), "{change}: {said}");
-        assert_eq!((bench.sh(LIST_CONTAINERS), bench.sh("docker inspect -f '{{.Id}}' web")), (before.clone(), id.clone()), "{change}");
+        assert!(
+            said.contains(why) && said.contains("the container web is as it was before"),
+            "{change}: {said}"
+        );
+        assert_eq!(
+            (bench.sh(LIST_CONTAINERS), bench.sh("docker inspect -f '{{.Id}}' web")),
+            (before.clone(), id.clone()),
+            "{change}"
+        );
     }
     // A network that cannot be recreated is kept too, with its containers attached.
     let place = "docker inspect -f '{{.NetworkSettings.Networks.front.IPAddress}} {{.NetworkSettings.Networks.front.Aliases}}' web";
     let (names, before) = (bench.sh(place), bench.sh(LIST_CONTAINERS));
     bench.sh("docker run --name asleep --network front box:1 cat /dev/null");
-    let run = bench.engine(&["apply", "--yes"], "- docker_network: {name: front, ipam_config: [{subnet: 172.40.2.0/25}]}\n").expect(3);
-    assert!(run.err.contains("the network front is as it was before") || run.out.contains("the network front is as it was before"));
+    let run = bench
+        .engine(
+            &["apply", "--yes"],
+            "- docker_network: {name: front, ipam_config: [{subnet: 172.40.2.0/25}]}\n",
+        )
+        .expect(3);
+    assert!(
+        run.err.contains("the network front is as it was before")
+            || run.out.contains("the network front is as it was before")
+    );
     assert_eq!(bench.sh(place), names);
     // A recreated network keeps its subnet and its containers' aliases and addresses. Stopped
     // containers can still start.
@@ -57,7 +77,12 @@ fn what_a_container_holds_goes_over_to_the_new_one() {
     bench.sh("docker network create --subnet 172.40.1.0/24 back; docker network connect --ip 172.40.1.7 --alias store back db");
     let plan = bench.settles("- docker_container: {name: db, image: 'box:2', stop_timeout: 1}\n");
     assert!(plan.out.contains("box:1 -> box:2"), "{}", plan.out);
-    assert_eq!(bench.sh("docker exec db cat /data/table; docker exec db cat /proc/1/cmdline | tr '\\0' ' '"), "precious\nsleep 100002");
+    assert_eq!(
+        bench.sh(
+            "docker exec db cat /data/table; docker exec db cat /proc/1/cmdline | tr '\\0' ' '"
+        ),
+        "precious\nsleep 100002"
+    );
     let place = "docker inspect -f '{{.NetworkSettings.Networks.back.IPAddress}} {{.NetworkSettings.Networks.back.Aliases}}' db";
     assert!(bench.sh(place).starts_with("172.40.1.7 [store"), "{}", bench.sh(place));
     // Repeat with a strict comparison of volumes.
@@ -79,13 +104,19 @@ fn who_shares_with_a_container_changes_with_it() {
     let id = bench.sh("docker inspect -f '{{.Id}}' main");
     for name in ["main", &id, &id[..12]] {
         for option in ["pid_mode", "ipc_mode", "network_mode"] {
-            let task = format!("- docker_container: {{name: tools, image: 'box:1', {option}: 'container:{name}', stop_timeout: 1}}\n");
+            let task = format!(
+                "- docker_container: {{name: tools, image: 'box:1', {option}: 'container:{name}', stop_timeout: 1}}\n"
+            );
             bench.settles(&task);
         }
     }
     let both = "- docker_container: {name: main, image: 'box:2', ipc_mode: shareable, stop_timeout: 1}\n- docker_container: {name: tools, image: 'box:1', network_mode: 'container:main', stop_timeout: 1}\n";
     let plan = bench.settles(both);
-    assert!(plan.out.contains("container main") && plan.out.contains("container tools"), "{}", plan.out);
+    assert!(
+        plan.out.contains("container main") && plan.out.contains("container tools"),
+        "{}",
+        plan.out
+    );
 }
 
 #[test]

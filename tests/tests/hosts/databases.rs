@@ -6,10 +6,17 @@ use tests::tasks::Bench;
 fn a_password_for_root_locks_nobody_out_of_mariadb() {
     let Some(bench) = Bench::new(&["mariadb-server"]) else { return };
     bench.sh("systemctl start mariadb");
-    let task = |more: &str| format!("- mysql_user: {{name: root, login_unix_socket: /run/mysqld/mysqld.sock, {more}}}\n");
+    let task = |more: &str| {
+        format!(
+            "- mysql_user: {{name: root, login_unix_socket: /run/mysqld/mysqld.sock, {more}}}\n"
+        )
+    };
     bench.settles(&task("password: first"));
     bench.settles(&task("password: second, priv: '*.*:ALL,GRANT'"));
-    assert_eq!(bench.sh("mariadb -Ne 'select 1'; mariadb -h127.0.0.1 -psecond -Ne 'select 2'"), "1\n2");
+    assert_eq!(
+        bench.sh("mariadb -Ne 'select 1'; mariadb -h127.0.0.1 -psecond -Ne 'select 2'"),
+        "1\n2"
+    );
     // A task can change the password of its own login.
     bench.sh("mariadb -e \"create user admin identified by 'old'; grant all on *.* to admin with grant option\"");
     let own = "- mysql_user: {name: admin, host: '%', password: new, login_host: 127.0.0.1, login_user: admin, login_password: old}\n";
@@ -22,7 +29,8 @@ fn a_password_for_root_locks_nobody_out_of_mariadb() {
         for verb in [&["plan"][..], &["apply", "--yes"]] {
             let run = bench.engine(verb, &task(last)).expect(3);
             assert!(
-                format!("{}{}", run.out, run.err).contains("is the last account that may manage others"),
+                format!("{}{}", run.out, run.err)
+                    .contains("is the last account that may manage others"),
                 "{last}: {}{}",
                 run.out,
                 run.err
@@ -33,23 +41,39 @@ fn a_password_for_root_locks_nobody_out_of_mariadb() {
     // An incomplete dump is not imported.
     bench.sh("mariadb -e 'create database shop; create table shop.t select seq id from mysql.seq_1_to_9' 2>/dev/null || mariadb -e 'create table shop.t (id int); insert into shop.t values (1),(2)'");
     bench.settles("- mysql_db: {name: copy}\n");
-    bench.engine(&["apply", "--yes"], "- mysql_db: {name: shop, state: dump, target: /root/shop.sql.gz}\n").expect(0);
+    bench
+        .engine(
+            &["apply", "--yes"],
+            "- mysql_db: {name: shop, state: dump, target: /root/shop.sql.gz}\n",
+        )
+        .expect(0);
     bench.sh("gzip -dc /root/shop.sql.gz | head -n -3 | gzip >/root/half.sql.gz; head -c 200 /root/shop.sql.gz >/root/cut.sql.gz");
     for (file, why) in [("half", "is not whole"), ("cut", "cannot be unpacked")] {
         let run = bench
-            .engine(&["apply", "--yes"], &format!("- mysql_db: {{name: copy, state: import, target: /root/{file}.sql.gz}}\n"))
+            .engine(
+                &["apply", "--yes"],
+                &format!(
+                    "- mysql_db: {{name: copy, state: import, target: /root/{file}.sql.gz}}\n"
+                ),
+            )
             .expect(3);
         assert!(format!("{}{}", run.out, run.err).contains(why), "{}{}", run.out, run.err);
     }
     assert_eq!(bench.sh("mariadb -Ne 'show tables from copy'"), "");
-    bench.engine(&["apply", "--yes"], "- mysql_db: {name: copy, state: import, target: /root/shop.sql.gz}\n").expect(0);
+    bench
+        .engine(
+            &["apply", "--yes"],
+            "- mysql_db: {name: copy, state: import, target: /root/shop.sql.gz}\n",
+        )
+        .expect(0);
     assert_eq!(bench.sh("mariadb -Ne 'show tables from copy'"), "t");
 }
 
 #[test]
 fn postgresql_restores_all_or_nothing() {
     let Some(bench) = Bench::new(&tests::hosts::SERVICES) else { return };
-    let psql = |sql: &str| bench.sh(&format!("cd /; su postgres -c \"psql -Atqc \\\"{sql}\\\" shop\""));
+    let psql =
+        |sql: &str| bench.sh(&format!("cd /; su postgres -c \"psql -Atqc \\\"{sql}\\\" shop\""));
     bench.sh("cd /; su postgres -c 'createdb shop'");
     let dump = "create table customers (id int);\ninsert into customers values (1);\ncreate table orders (id int, owner citext);\n";
     bench.sh(&format!("printf '%s' '{dump}' >/var/tmp/shop.sql"));
@@ -59,22 +83,45 @@ fn postgresql_restores_all_or_nothing() {
         )
     };
     let run = bench.engine(&["apply", "--yes"], &restore("")).expect(3);
-    assert!(format!("{}{}", run.out, run.err).contains(r#"type "citext" does not exist"#), "{}{}", run.out, run.err);
+    assert!(
+        format!("{}{}", run.out, run.err).contains(r#"type "citext" does not exist"#),
+        "{}{}",
+        run.out,
+        run.err
+    );
     assert_eq!(psql("select count(*) from pg_stat_user_tables"), "0");
     // A best-effort restore must be requested explicitly, and its errors are reported.
-    let run = bench.engine(&["apply", "--yes"], &restore("target_opts: '--set=ON_ERROR_STOP=0'")).expect(0);
-    assert!(format!("{}{}", run.out, run.err).contains("went on after errors"), "{}{}", run.out, run.err);
+    let run = bench
+        .engine(&["apply", "--yes"], &restore("target_opts: '--set=ON_ERROR_STOP=0'"))
+        .expect(0);
+    assert!(
+        format!("{}{}", run.out, run.err).contains("went on after errors"),
+        "{}{}",
+        run.out,
+        run.err
+    );
     assert_eq!(psql("select count(*) from customers"), "1");
     // After changing its own password, the task does not log in with the old one again.
-    bench.sh("cd /; su postgres -c \"psql -c \\\"create role admin superuser login password 'old'\\\"\"");
+    bench.sh(
+        "cd /; su postgres -c \"psql -c \\\"create role admin superuser login password 'old'\\\"\"",
+    );
     let own = "- postgresql_user: {name: admin, password: new, login_host: 127.0.0.1, login_user: admin, login_password: old}\n";
     bench.engine(&["apply", "--yes"], own).expect(0);
     // At least one superuser who can log in must remain.
-    let by = |user: &str, more: &str| format!("- postgresql_user: {{name: {user}, {more}}}\n  become: true\n  become_user: postgres\n");
+    let by = |user: &str, more: &str| {
+        format!(
+            "- postgresql_user: {{name: {user}, {more}}}\n  become: true\n  become_user: postgres\n"
+        )
+    };
     bench.engine(&["apply", "--yes"], &by("admin", "state: absent")).expect(0);
     for last in ["role_attr_flags: NOLOGIN", "role_attr_flags: NOSUPERUSER", "state: absent"] {
         let run = bench.engine(&["apply", "--yes"], &by("postgres", last)).expect(3);
-        assert!(format!("{}{}", run.out, run.err).contains("is the last superuser who may log in"), "{last}: {}{}", run.out, run.err);
+        assert!(
+            format!("{}{}", run.out, run.err).contains("is the last superuser who may log in"),
+            "{last}: {}{}",
+            run.out,
+            run.err
+        );
     }
     // A dump that creates its own database cannot be restored in a single transaction.
     bench.sh("cd /; su postgres -c 'pg_dump -C --clean shop >/var/tmp/whole.sql; dropdb shop; createdb shop; createdb start'");

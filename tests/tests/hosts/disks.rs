@@ -19,25 +19,52 @@ fn devices_with_data_are_taken_only_by_force() {
     // Loop devices are shared with this machine, so an interrupted test may have left one attached.
     bench.sh("losetup -d /dev/loop7 2>/dev/null || true");
     bench.sh("truncate -s 64M /var/a.img /var/b.img; mkfs.ext4 -q /var/a.img; losetup /dev/loop7 /var/a.img; ln -s loop7 /dev/second");
-    let group = |more: &str| format!("- community.general.lvg: {{vg: data, pvs: [/dev/second]{more}}}\n");
+    let group =
+        |more: &str| format!("- community.general.lvg: {{vg: data, pvs: [/dev/second]{more}}}\n");
     assert_refused(&bench, &group(""), "/dev/loop7 is not empty: it holds ext4");
-    assert_refused(&bench, "- filesystem: {dev: /dev/second, fstype: xfs}\n", "already used as ext4");
-    assert_refused(&bench, "- parted: {device: /dev/second, number: 1, state: present}\n", "is not empty");
+    assert_refused(
+        &bench,
+        "- filesystem: {dev: /dev/second, fstype: xfs}\n",
+        "already used as ext4",
+    );
+    assert_refused(
+        &bench,
+        "- parted: {device: /dev/second, number: 1, state: present}\n",
+        "is not empty",
+    );
     bench.sh("mkdir -p /mnt/a; mount /dev/loop7 /mnt/a");
     assert_refused(&bench, &group(", force: true"), "it is mounted at /mnt/a");
-    assert_refused(&bench, "- filesystem: {dev: /var/a.img, fstype: ext4, force: true}\n", "it is mounted at /mnt/a");
+    assert_refused(
+        &bench,
+        "- filesystem: {dev: /var/a.img, fstype: ext4, force: true}\n",
+        "it is mounted at /mnt/a",
+    );
     bench.sh("umount /mnt/a");
     let plan = bench.settles(&group(", force: true"));
     assert!(plan.out.contains("ext4"), "{}", plan.out);
     assert_eq!(bench.sh("pvs --noheadings -o vg_name"), "data");
     // LVM may report the device under either name.
     bench.settles(&group(""));
-    assert_refused(&bench, "- filesystem: {dev: /dev/loop7, fstype: ext4}\n", "already used as LVM2_member");
+    assert_refused(
+        &bench,
+        "- filesystem: {dev: /dev/loop7, fstype: ext4}\n",
+        "already used as LVM2_member",
+    );
     bench.settles("- community.general.lvg: {vg: data, state: absent}\n");
     bench.sh("losetup -d /dev/loop7; parted -s /var/b.img mklabel gpt mkpart x 1MiB 100%");
-    assert_refused(&bench, "- filesystem: {dev: /var/b.img, fstype: ext4}\n", "a table of partitions (gpt)");
-    assert_refused(&bench, "- parted: {device: /var/b.img, number: 1, state: present, label: msdos}\n", "with 1 partition");
-    bench.settles("- parted: {device: /var/b.img, number: 1, state: present, label: msdos, force: true}\n");
+    assert_refused(
+        &bench,
+        "- filesystem: {dev: /var/b.img, fstype: ext4}\n",
+        "a table of partitions (gpt)",
+    );
+    assert_refused(
+        &bench,
+        "- parted: {device: /var/b.img, number: 1, state: present, label: msdos}\n",
+        "with 1 partition",
+    );
+    bench.settles(
+        "- parted: {device: /var/b.img, number: 1, state: present, label: msdos, force: true}\n",
+    );
     assert_eq!(bench.sh("blkid -p -o value -s PTTYPE /var/b.img"), "dos");
 }
 
@@ -45,7 +72,11 @@ fn devices_with_data_are_taken_only_by_force() {
 fn what_is_mounted_is_what_was_declared() {
     let Some(bench) = Bench::new(&["e2fsprogs"]) else { return };
     bench.sh("mkdir -p /mnt/data /srv/old /srv/new/in; touch /srv/old/old /srv/new/new");
-    let data = |source: &str| format!("- mount: {{path: /mnt/data, src: {source}, fstype: none, opts: bind, state: mounted}}\n");
+    let data = |source: &str| {
+        format!(
+            "- mount: {{path: /mnt/data, src: {source}, fstype: none, opts: bind, state: mounted}}\n"
+        )
+    };
     bench.settles(&data("/srv/old"));
     assert_refused(&bench, &data("/srv/none"), "it does not exist");
     bench.settles(&data("/srv/new"));
@@ -58,7 +89,9 @@ fn what_is_mounted_is_what_was_declared() {
     assert_eq!(bench.sh("grep -c '^/srv/new /mnt/data' /etc/fstab"), "1");
     bench.sh("kill $(cat /run/user-of-data)");
     bench.sh("truncate -s 32M /var/d.img; mkfs.ext4 -q -U 11111111-2222-3333-4444-555555555555 /var/d.img; losetup /dev/loop6 /var/d.img");
-    let disk = |source: &str| format!("- mount: {{path: /mnt/disk, src: {source}, fstype: ext4, state: mounted}}\n");
+    let disk = |source: &str| {
+        format!("- mount: {{path: /mnt/disk, src: {source}, fstype: ext4, state: mounted}}\n")
+    };
     bench.settles(&disk("/dev/loop6"));
     let before = bench.sh("findmnt -no ID /mnt/disk");
     bench.settles(&disk("UUID=11111111-2222-3333-4444-555555555555"));
@@ -73,18 +106,35 @@ fn trees_go_without_what_is_mounted_in_them() {
     bench.sh("mkdir -p /home/dora/share; chown dora: /home/dora/share");
     bench.sh("mount --bind /srv/share /srv/app/releases/1/uploads; mount --bind /srv/share /home/dora/share");
     for (tasks, words) in [
-        ("- file: {path: /srv/app, state: absent}\n", "/srv/app/releases/1/uploads is mounted below it"),
-        ("- file: {path: /srv/app/releases/1/uploads, state: absent}\n", "something is mounted there"),
-        ("- user: {name: dora, state: absent, remove: true}\n", "/home/dora/share is mounted below it"),
-        ("- community.general.archive: {path: /srv/app, dest: /srv/a.tgz, remove: true}\n", "is mounted below it"),
+        (
+            "- file: {path: /srv/app, state: absent}\n",
+            "/srv/app/releases/1/uploads is mounted below it",
+        ),
+        (
+            "- file: {path: /srv/app/releases/1/uploads, state: absent}\n",
+            "something is mounted there",
+        ),
+        (
+            "- user: {name: dora, state: absent, remove: true}\n",
+            "/home/dora/share is mounted below it",
+        ),
+        (
+            "- community.general.archive: {path: /srv/app, dest: /srv/a.tgz, remove: true}\n",
+            "is mounted below it",
+        ),
     ] {
         assert_refused(&bench, tasks, words);
     }
-    assert_eq!(bench.sh("cat /srv/share/photo; id -un dora; ls /srv/a.tgz 2>&1 | grep -c 'No such'"), "precious\ndora\n1");
+    assert_eq!(
+        bench.sh("cat /srv/share/photo; id -un dora; ls /srv/a.tgz 2>&1 | grep -c 'No such'"),
+        "precious\ndora\n1"
+    );
     bench.sh("umount /srv/app/releases/1/uploads; umount /home/dora/share; mount -t tmpfs none /srv/app; echo x >/srv/app/file");
     bench.sh("mkdir -p /srv/all; mkdir /srv/all/in; mount -t tmpfs none /srv/all/in; echo kept >/srv/all/in/file; echo old >/srv/all/old");
     let alike = |more: &str| {
-        format!("- synchronize: {{src: /srv/from/, dest: /srv/all, delete: true{more}}}\n  delegate_to: \"{{{{ inventory_hostname }}}}\"\n")
+        format!(
+            "- synchronize: {{src: /srv/from/, dest: /srv/all, delete: true{more}}}\n  delegate_to: \"{{{{ inventory_hostname }}}}\"\n"
+        )
     };
     assert_refused(&bench, &alike(""), "something is mounted at /srv/all/in");
     bench.engine(&["apply", "--yes"], &alike(", rsync_opts: [--exclude=/in]")).expect(0);

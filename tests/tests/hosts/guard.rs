@@ -33,27 +33,48 @@ fn what_shuts_ssh_out_is_put_back() {
     let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
     write("hosts.yaml", &hosts.inventory("ubuntu"));
     write("site.yaml", SITE);
-    let program = |args: &[&str]| Program::engine(args.iter().chain(&["-i", "hosts.yaml", "-T", "3"]), folder.path(), folder.path());
+    let program = |args: &[&str]| {
+        Program::engine(
+            args.iter().chain(&["-i", "hosts.yaml", "-T", "3"]),
+            folder.path(),
+            folder.path(),
+        )
+    };
     let apply = |with: &str| program(&["apply", "--yes", "-e", with]).run();
     let rules = || hosts.sh(0, "iptables -S INPUT");
 
     apply("port=23").expect(0);
     assert!(rules().contains("--dport 23"), "{}", rules());
     let shut = apply("port=22").expect(3);
-    assert!(shut.err.contains("could not be reached anew within 8 s") && shut.err.contains("as before: rule"), "{}", shut.err);
+    assert!(
+        shut.err.contains("could not be reached anew within 8 s")
+            && shut.err.contains("as before: rule"),
+        "{}",
+        shut.err
+    );
     assert!(!rules().contains("--dport 22") && rules().contains("--dport 23"), "{}", rules());
 
     let shut = apply("door=2222").expect(3);
-    assert!(shut.err.contains("Open it") && shut.err.contains("as before: file /etc/ssh/sshd_config.d/door.conf"), "{}", shut.err);
-    assert_eq!(hosts.sh(0, "ls /etc/ssh/sshd_config.d/door.conf 2>/dev/null; systemctl is-active ssh"), "active\n");
+    assert!(
+        shut.err.contains("Open it")
+            && shut.err.contains("as before: file /etc/ssh/sshd_config.d/door.conf"),
+        "{}",
+        shut.err
+    );
+    assert_eq!(
+        hosts.sh(0, "ls /etc/ssh/sshd_config.d/door.conf 2>/dev/null; systemctl is-active ssh"),
+        "active\n"
+    );
 
     let refused = program(&["plan", "-e", "package=1"]).run().expect(3);
     assert!(refused.out.contains("the package cron cannot be put back"), "{}", refused.out);
 
     // Kill the controller mid-run, so that it never confirms the change.
     let mut run = std::process::Command::new(tests::program::built("engine"));
-    run.args(["apply", "--yes", "-i", "hosts.yaml", "-T", "3", "-e", "port=22", "-e", "time=6s"]).current_dir(folder.path());
-    let mut run = run.env("HOME", folder.path()).stderr(std::process::Stdio::null()).spawn().unwrap();
+    run.args(["apply", "--yes", "-i", "hosts.yaml", "-T", "3", "-e", "port=22", "-e", "time=6s"])
+        .current_dir(folder.path());
+    let mut run =
+        run.env("HOME", folder.path()).stderr(std::process::Stdio::null()).spawn().unwrap();
     std::thread::sleep(Duration::from_secs(4));
     run.kill().unwrap();
     run.wait().unwrap();
@@ -121,8 +142,12 @@ fn every_firewall_lets_in_again_whom_it_shut_out() {
         let run = Program::engine(args, folder.path(), folder.path()).run().expect(code);
         assert_eq!(code == 3, run.err.contains("and put back what was there"), "{}", run.err);
         // Open a new connection, because an established one proves nothing about the firewall.
-        let new = ["-F", &hosts.ssh_config().display().to_string(), "-S", "none", "node-0", "true"].map(String::from);
-        assert!(std::process::Command::new("ssh").args(new).status().unwrap().success(), "ssh is shut out: {firewall}");
+        let new = ["-F", &hosts.ssh_config().display().to_string(), "-S", "none", "node-0", "true"]
+            .map(String::from);
+        assert!(
+            std::process::Command::new("ssh").args(new).status().unwrap().success(),
+            "ssh is shut out: {firewall}"
+        );
     };
     let sh = |line: &str| hosts.sh(0, line);
 
@@ -133,7 +158,12 @@ fn every_firewall_lets_in_again_whom_it_shut_out() {
     apply(0, "ufw rule", "shut=25");
     apply(3, "ufw rule", "shut=22");
     let status = sh("ufw status | tr -s ' '");
-    assert!(status.contains("Status: active") && status.contains("25/tcp") && !status.contains("22/tcp DENY"), "{status}");
+    assert!(
+        status.contains("Status: active")
+            && status.contains("25/tcp")
+            && !status.contains("22/tcp DENY"),
+        "{status}"
+    );
     sh("ufw disable; systemctl enable --now firewalld 2>&1");
 
     // A runtime-only port survives the rollback too.
@@ -151,7 +181,12 @@ fn every_firewall_lets_in_again_whom_it_shut_out() {
     assert_eq!(rules(), before);
     // The rollback also works if the file was edited externally and another program has added its
     // own rules.
-    sh("sed -i 's/22, 80/80/' /etc/nftables.conf; iptables -A INPUT -m recent --name x --rcheck -j DROP");
+    sh(
+        "sed -i 's/22, 80/80/' /etc/nftables.conf; iptables -A INPUT -m recent --name x --rcheck -j DROP",
+    );
     apply(3, "nftables alone", "");
-    assert_eq!(sh("nft list table inet filter | grep -c 22; iptables -S INPUT | grep -c recent"), "1\n1\n");
+    assert_eq!(
+        sh("nft list table inet filter | grep -c 22; iptables -S INPUT | grep -c recent"),
+        "1\n1\n"
+    );
 }

@@ -15,7 +15,12 @@ fn hosts_are_what_they_promise() {
     hosts.sh(0, "ping -c1 -W2 node-1");
     assert_eq!(hosts.sh(0, "su ubuntu -c 'sudo -n id -u'").trim(), "0");
     assert!(!hosts.run(0, "su carol -c 'sudo -n id -u'").unwrap().status.success());
-    assert_eq!(hosts.sh(0, &format!("echo '{CAROLS_PASSWORD}' | su carol -c 'sudo -S -p \"\" id -u'")).trim(), "0");
+    assert_eq!(
+        hosts
+            .sh(0, &format!("echo '{CAROLS_PASSWORD}' | su carol -c 'sudo -S -p \"\" id -u'"))
+            .trim(),
+        "0"
+    );
     let clock = hosts.run(0, "date -s '2001-01-01'").unwrap();
     assert!(!clock.status.success(), "a host can set this machine's clock");
 
@@ -28,7 +33,9 @@ fn hosts_are_what_they_promise() {
     let _ = hosts.run(0, "systemctl reboot");
     let back = (0..100).find_map(|_| {
         std::thread::sleep(std::time::Duration::from_millis(200));
-        let id = String::from_utf8(hosts.run(0, "cat /proc/sys/kernel/random/boot_id").ok()?.stdout).ok()?;
+        let id =
+            String::from_utf8(hosts.run(0, "cat /proc/sys/kernel/random/boot_id").ok()?.stdout)
+                .ok()?;
         (!id.is_empty() && id != boot).then_some(id)
     });
     assert!(back.is_some(), "node-0 did not come back from its reboot");
@@ -49,7 +56,12 @@ fn a_state_differs_only_by_what_was_done() {
     hosts.sh(0, "touch /etc/passwd; echo x >/usr/local/x; systemctl restart cron");
     let lines = before.difference(&State::of(&hosts, 0, &[]));
     let starts: Vec<&str> = lines.iter().map(|l| l.split(": ").next().unwrap()).collect();
-    assert_eq!(starts, ["~ /etc/passwd", "~ /usr/local", "+ /usr/local/x", "~ unit cron.service"].map(str::to_owned), "{lines:#?}");
+    assert_eq!(
+        starts,
+        ["~ /etc/passwd", "~ /usr/local", "+ /usr/local/x", "~ unit cron.service"]
+            .map(str::to_owned),
+        "{lines:#?}"
+    );
 }
 
 #[test]

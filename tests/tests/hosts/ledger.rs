@@ -14,14 +14,19 @@ struct Site {
 impl Site {
     fn new() -> Option<Site> {
         let site = Site { hosts: Hosts::for_case(1, &[])?, folder: tempfile::tempdir().unwrap() };
-        std::fs::write(site.folder.path().join("hosts.yaml"), site.hosts.inventory("root")).unwrap();
+        std::fs::write(site.folder.path().join("hosts.yaml"), site.hosts.inventory("root"))
+            .unwrap();
         Some(site)
     }
 
     /// Writes the playbook, runs a command and returns all of its output.
     #[track_caller]
     fn engine(&self, code: i32, command: &str, tasks: &str) -> String {
-        std::fs::write(self.folder.path().join("site.yaml"), format!("- hosts: all\n  gather_facts: false\n  tasks:{tasks}\n")).unwrap();
+        std::fs::write(
+            self.folder.path().join("site.yaml"),
+            format!("- hosts: all\n  gather_facts: false\n  tasks:{tasks}\n"),
+        )
+        .unwrap();
         let args = command.split(' ').chain(["-i", "hosts.yaml", "-T", "3"]);
         let run = Program::engine(args, self.folder.path(), self.folder.path()).run().expect(code);
         run.out + &run.err
@@ -45,18 +50,31 @@ fn an_account_is_pruned_with_what_was_created_for_it() {
     assert!(site.engine(0, "drift", team).contains("Drift: none"));
     site.sh("echo notes >/home/bob/notes; usermod -s /bin/dash dora");
     site.engine(0, "plan --prune --prune-max 99 --out plan.json", " []");
-    let run = Program::engine(["apply", "--yes", "plan.json"], site.folder.path(), site.folder.path()).run().expect(0);
+    let run =
+        Program::engine(["apply", "--yes", "plan.json"], site.folder.path(), site.folder.path())
+            .run()
+            .expect(0);
     let left = site.sh("grep -oE '^(ann|bob|dora)' /etc/passwd; ls -A /home/bob /var/spool/cron/crontabs; ls /home | grep -x ann; true");
     assert_eq!(left, "dora\n/home/bob:\nnotes\n\n/var/spool/cron/crontabs:\n", "{}", run.err);
     let output = site.engine(0, PRUNE, " []");
-    assert!(output.contains("user dora is no longer declared and stays: it was changed since"), "{output}");
-    assert!(output.contains("directory /home/bob is no longer declared and stays: it holds notes"), "{output}");
+    assert!(
+        output.contains("user dora is no longer declared and stays: it was changed since"),
+        "{output}"
+    );
+    assert!(
+        output.contains("directory /home/bob is no longer declared and stays: it holds notes"),
+        "{output}"
+    );
 }
 
 #[test]
 fn the_ledgers_of_all_users_count() {
     let Some(site) = Site::new() else { return };
-    let as_user = |name: &str| format!("\n    - {{copy: {{dest: /home/ubuntu/{name}, content: x}}, become: true, become_user: ubuntu}}");
+    let as_user = |name: &str| {
+        format!(
+            "\n    - {{copy: {{dest: /home/ubuntu/{name}, content: x}}, become: true, become_user: ubuntu}}"
+        )
+    };
     let as_root = "\n    - copy: {dest: /home/ubuntu/moved, content: x, owner: ubuntu}";
     site.engine(0, "apply --yes", &(as_user("own") + as_root));
     site.sh("echo y >/home/ubuntu/own");
@@ -73,7 +91,10 @@ fn the_ledgers_of_all_users_count() {
     - copy: {dest: /srv/third, content: x}";
     for command in ["apply --yes", "plan --prune", PRUNE, "drift"] {
         let output = site.engine(0, command, both);
-        assert!(!output.contains("no longer declared") && !output.contains("Not checked"), "{command}: {output}");
+        assert!(
+            !output.contains("no longer declared") && !output.contains("Not checked"),
+            "{command}: {output}"
+        );
     }
     site.sh("rm /srv/first /srv/second /srv/third");
     assert!(site.engine(2, "drift", both).contains("Drift: 3 resources"));
@@ -100,7 +121,8 @@ fn root_login_can_be_closed_for_an_administrator_or_on_request() {
     - file: {path: /home/admin1/.ssh, state: directory, owner: admin1}
     - copy: {src: /root/.ssh/authorized_keys, remote_src: true, dest: /home/admin1/.ssh/, owner: admin1}";
     let is_closed = || site.hosts.root(0).join("etc/ssh/sshd_config.d/00-root.conf").exists();
-    let reopen = || site.engine(0, "run all -e ansible_user=ubuntu -b -m script -a reopen.sh", " []");
+    let reopen =
+        || site.engine(0, "run all -e ansible_user=ubuntu -b -m script -a reopen.sh", " []");
     std::fs::write(
         site.folder.path().join("reopen.sh"),
         "#!/bin/sh\nrm /etc/ssh/sshd_config.d/00-root.conf; systemctl reload ssh; sleep 1",

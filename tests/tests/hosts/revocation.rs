@@ -32,14 +32,26 @@ impl<'a> Apply<'a> {
         std::fs::write(folder.join("hosts.yaml"), hosts.inventory("root")).unwrap();
         // The pause lets the controller receive the earlier results.
         let long_task = format!("    - shell: sleep 1; touch /srv/busy; {last_command}; sleep 300");
-        std::fs::write(folder.join("site.yaml"), format!("- hosts: node-{index}\n  gather_facts: false\n  tasks:{tasks}\n{long_task}"))
-            .unwrap();
+        std::fs::write(
+            folder.join("site.yaml"),
+            format!("- hosts: node-{index}\n  gather_facts: false\n  tasks:{tasks}\n{long_task}"),
+        )
+        .unwrap();
         hosts.sh(index, "echo '# bob' >>/root/.ssh/authorized_keys");
         let mut command = Command::new(built("engine"));
-        command.args(["apply", "--yes", "-T", "3", "-i", "hosts.yaml"]).current_dir(&folder).env("HOME", &folder).stdin(Stdio::null());
-        let process = command.stderr(std::fs::File::create(folder.join("log")).unwrap()).spawn().unwrap();
+        command
+            .args(["apply", "--yes", "-T", "3", "-i", "hosts.yaml"])
+            .current_dir(&folder)
+            .env("HOME", &folder)
+            .stdin(Stdio::null());
+        let process =
+            command.stderr(std::fs::File::create(folder.join("log")).unwrap()).spawn().unwrap();
         let apply = Apply { hosts, index, process };
-        assert!(soon(|| hosts.root(index).join("srv/busy").exists().then_some(())).is_some(), "{}", apply.log());
+        assert!(
+            soon(|| hosts.root(index).join("srv/busy").exists().then_some(())).is_some(),
+            "{}",
+            apply.log()
+        );
         apply
     }
 
@@ -48,21 +60,29 @@ impl<'a> Apply<'a> {
     }
 
     fn log(&self) -> String {
-        std::fs::read_to_string(self.hosts.folder().join(format!("controller-{}/log", self.index))).unwrap()
+        std::fs::read_to_string(self.hosts.folder().join(format!("controller-{}/log", self.index)))
+            .unwrap()
     }
 
     /// Reads the host's tree from outside, since a login would cancel a scheduled rollback.
     #[track_caller]
     fn assert_credentials_revoked(&self) {
         let root = self.hosts.root(self.index);
-        assert!(!std::fs::read_to_string(root.join("root/.ssh/authorized_keys")).unwrap().contains("bob"), "{}", self.log());
+        assert!(
+            !std::fs::read_to_string(root.join("root/.ssh/authorized_keys"))
+                .unwrap()
+                .contains("bob"),
+            "{}",
+            self.log()
+        );
         assert!(!root.join("etc/sudoers.d/carol").exists(), "{}", self.log());
     }
 
     fn wait_until_reachable(&self) {
         // A multiplexed connection outlives sshd's listener, so a successful command alone is not
         // enough.
-        let is_reachable = || self.hosts.run(self.index, "systemctl is-active ssh").unwrap().status.success();
+        let is_reachable =
+            || self.hosts.run(self.index, "systemctl is-active ssh").unwrap().status.success();
         assert!(soon(|| is_reachable().then_some(())).is_some(), "{}", self.log());
     }
 }
@@ -77,7 +97,8 @@ impl Drop for Apply<'_> {
 #[test]
 fn losing_the_controller_restores_nothing() {
     let Some(hosts) = Hosts::for_case(4, &["ufw", "iptables"]) else { return };
-    let signals = [&[Signal::TERM][..], &[Signal::INT, Signal::INT], &[Signal::KILL], &[Signal::STOP]];
+    let signals =
+        [&[Signal::TERM][..], &[Signal::INT, Signal::INT], &[Signal::KILL], &[Signal::STOP]];
     let interrupt = |(index, signals): (usize, &&[Signal])| {
         let apply = Apply::start(&hosts, index, REVOKE, "true");
         for signal in *signals {
@@ -90,10 +111,19 @@ fn losing_the_controller_restores_nothing() {
     std::thread::sleep(ROLLBACK_DEADLINE);
     for apply in &applies {
         apply.assert_credentials_revoked();
-        assert!(hosts.sh(apply.index, "iptables -S INPUT").contains("192.0.2.1"), "{}", apply.log());
+        assert!(
+            hosts.sh(apply.index, "iptables -S INPUT").contains("192.0.2.1"),
+            "{}",
+            apply.log()
+        );
     }
     for apply in &mut applies[..2] {
-        assert_eq!(apply.process.try_wait().unwrap().and_then(|status| status.code()), Some(130), "{}", apply.log());
+        assert_eq!(
+            apply.process.try_wait().unwrap().and_then(|status| status.code()),
+            Some(130),
+            "{}",
+            apply.log()
+        );
     }
 }
 
@@ -102,11 +132,17 @@ fn a_real_lockout_is_rolled_back_when_the_controller_is_ended() {
     let Some(hosts) = Hosts::for_case(4, &["ufw", "iptables"]) else { return };
 
     // The host detects these by itself, and undoes only their cause.
-    let cut = |chain: &str| format!("{REVOKE}\n    - iptables: {{chain: {chain}, source: 192.0.2.2, jump: DROP}}");
+    let cut = |chain: &str| {
+        format!("{REVOKE}\n    - iptables: {{chain: {chain}, source: 192.0.2.2, jump: DROP}}")
+    };
     let broken_sshd = format!(
         "{REVOKE}\n    - copy: {{dest: /etc/ssh/sshd_config.d/typo.conf, content: Prot 22}}\n    - {{systemd: {{name: ssh, state: stopped}}}}"
     );
-    let killed = [(cut("INPUT"), "iptables -P INPUT DROP"), (cut("OUTPUT"), "iptables -P OUTPUT DROP"), (broken_sshd, "true")];
+    let killed = [
+        (cut("INPUT"), "iptables -P INPUT DROP"),
+        (cut("OUTPUT"), "iptables -P OUTPUT DROP"),
+        (broken_sshd, "true"),
+    ];
     let kill = |(index, (tasks, last_command)): (usize, &(String, &str))| {
         let apply = Apply::start(&hosts, index, tasks, last_command);
         std::thread::sleep(Duration::from_millis(500));
@@ -116,10 +152,19 @@ fn a_real_lockout_is_rolled_back_when_the_controller_is_ended() {
     let killed: Vec<Apply<'_>> = killed.iter().enumerate().map(kill).collect();
 
     // Only the controller can detect that its own key no longer works.
-    let mut terminated = Apply::start(&hosts, 3, "\n    - copy: {dest: /root/.ssh/authorized_keys, content: ''}", "true");
+    let mut terminated = Apply::start(
+        &hosts,
+        3,
+        "\n    - copy: {dest: /root/.ssh/authorized_keys, content: ''}",
+        "true",
+    );
     terminated.signal(Signal::TERM);
     assert_eq!(terminated.process.wait().unwrap().code(), Some(130));
-    assert!(terminated.log().contains("as before: file /root/.ssh/authorized_keys"), "{}", terminated.log());
+    assert!(
+        terminated.log().contains("as before: file /root/.ssh/authorized_keys"),
+        "{}",
+        terminated.log()
+    );
     terminated.wait_until_reachable();
 
     for apply in &killed {
@@ -127,7 +172,12 @@ fn a_real_lockout_is_rolled_back_when_the_controller_is_ended() {
         apply.assert_credentials_revoked();
     }
     let folder = hosts.folder().join("controller-2");
-    let plan = || tests::Program::engine(["plan", "-i", "hosts.yaml"], &folder, &folder).run().expect(0).err;
-    let is_reported = soon(|| plan().contains("rolled back: file /etc/ssh/sshd_config.d/typo.conf").then_some(())).is_some();
+    let plan = || {
+        tests::Program::engine(["plan", "-i", "hosts.yaml"], &folder, &folder).run().expect(0).err
+    };
+    let is_reported = soon(|| {
+        plan().contains("rolled back: file /etc/ssh/sshd_config.d/typo.conf").then_some(())
+    })
+    .is_some();
     assert!(is_reported, "{}", plan());
 }

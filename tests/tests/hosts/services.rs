@@ -8,7 +8,9 @@ struct Site(tempfile::TempDir);
 impl Site {
     fn new(hosts: &Hosts, playbook: &str) -> Site {
         let folder = tempfile::tempdir().expect("there is room for a folder");
-        for (name, text) in [("hosts.yaml", hosts.inventory("root").as_str()), ("site.yaml", playbook)] {
+        for (name, text) in
+            [("hosts.yaml", hosts.inventory("root").as_str()), ("site.yaml", playbook)]
+        {
             std::fs::write(folder.path().join(name), text).expect("there is room for a file");
         }
         Site(folder)
@@ -42,7 +44,13 @@ const SERVICE: &str = r#"
 fn unit_files_are_read_when_they_changed_and_only_then() {
     let Some(hosts) = Hosts::for_case(1, &[]) else { return };
     let site = Site::new(&hosts, SERVICE);
-    let reads = || hosts.sh(0, "journalctl --sync; journalctl -b --no-pager | grep -c Reloading || :").trim().parse::<u32>().unwrap();
+    let reads = || {
+        hosts
+            .sh(0, "journalctl --sync; journalctl -b --no-pager | grep -c Reloading || :")
+            .trim()
+            .parse::<u32>()
+            .unwrap()
+    };
     // Applies and returns the number of daemon reloads.
     let apply = || {
         let before = reads();
@@ -102,7 +110,8 @@ fn ports_of_a_zone() {
     let site = Site::new(&hosts, PORTS);
     let ports = |wanted: &str| {
         site.apply(&["-e", &format!("wanted={wanted}")]);
-        hosts.sh(0, "for way in '' --permanent; do firewall-cmd $way --zone=work --list-ports; done")
+        hosts
+            .sh(0, "for way in '' --permanent; do firewall-cmd $way --zone=work --list-ports; done")
     };
     assert_eq!(ports("open"), "8080/tcp 8081/tcp\n8081/tcp\n");
     assert_eq!(ports("closed"), "8080/tcp\n\n");
@@ -124,7 +133,13 @@ fn systemd_is_asked_over_the_system_bus_which_is_not_started_for_that() {
     // The D-Bus socket stays active, so the first client would start the bus.
     hosts.sh(0, "systemctl stop watch app dbus.service; systemctl is-active dbus.socket");
     site.apply(&[]);
-    assert_eq!(hosts.sh(0, "systemctl is-active app dbus.service || :").split_whitespace().collect::<Vec<_>>(), ["active", "inactive"]);
+    assert_eq!(
+        hosts
+            .sh(0, "systemctl is-active app dbus.service || :")
+            .split_whitespace()
+            .collect::<Vec<_>>(),
+        ["active", "inactive"]
+    );
 }
 
 const MASK: &str = r#"
@@ -147,7 +162,10 @@ fn a_mask_applies_to_the_alias_and_not_to_its_target() {
     let state = || {
         hosts.sh(0, "find /etc/systemd/system -maxdepth 1 -lname /dev/null -newer /lib/systemd/system/app.service -printf '%f\\n' | sort; systemctl is-active app; true")
     };
-    for (masked, expected) in [("masked=true", "ctrl-alt-del.target\nnickname.service\ninactive\n"), ("masked=false", "active\n")] {
+    for (masked, expected) in [
+        ("masked=true", "ctrl-alt-del.target\nnickname.service\ninactive\n"),
+        ("masked=false", "active\n"),
+    ] {
         site.apply(&["-e", masked]);
         assert_eq!(state(), expected);
         let again = site.apply(&["-e", masked]);

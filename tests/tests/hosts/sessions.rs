@@ -49,18 +49,29 @@ fn package_managers_outlive_the_session_and_the_service_that_began_them() {
 
     hosts.sh(0, PACKAGE);
     let mut apply = Command::new(tests::program::built("engine"));
-    apply.args(["apply", "--yes", "-i", "hosts.yaml"]).current_dir(folder.path()).env("HOME", folder.path());
-    let mut apply = apply.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+    apply
+        .args(["apply", "--yes", "-i", "hosts.yaml"])
+        .current_dir(folder.path())
+        .env("HOME", folder.path());
+    let mut apply =
+        apply.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
     wait(&hosts, "srv/begun");
     hosts.sh(0, "loginctl terminate-user ubuntu");
     apply.wait().unwrap();
     assert!(!hosts.root(0).join("srv/done").exists(), "it is at work");
-    Program::engine(["apply", "--yes", "--resume", "-i", "hosts.yaml"], folder.path(), folder.path()).run().expect(0);
+    Program::engine(
+        ["apply", "--yes", "--resume", "-i", "hosts.yaml"],
+        folder.path(),
+        folder.path(),
+    )
+    .run()
+    .expect(0);
     told("the end of the session");
 
     // Repeat with the host applying to itself from a service.
     hosts.sh(0, PACKAGE);
-    std::fs::copy(tests::program::built("engine"), hosts.root(0).join("usr/local/bin/engine")).unwrap();
+    std::fs::copy(tests::program::built("engine"), hosts.root(0).join("usr/local/bin/engine"))
+        .unwrap();
     std::fs::write(hosts.root(0).join("srv/site.yaml"), SITE).unwrap();
     std::fs::write(hosts.root(0).join("srv/hosts"), "here ansible_connection=local\n").unwrap();
     let engine = "engine apply --yes -i /srv/hosts /srv/site.yaml";

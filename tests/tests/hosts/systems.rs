@@ -30,14 +30,20 @@ fn packet_filters_filter() {
     listen(&bench, 8080);
     bench.settles("- service: {name: firewalld, state: started, enabled: true}\n");
     assert!(!accepts(&bench, 8080), "firewalld lets in what it should not");
-    bench.settles("- firewalld: {port: 8080/tcp, state: enabled, permanent: true, immediate: true}\n");
+    bench.settles(
+        "- firewalld: {port: 8080/tcp, state: enabled, permanent: true, immediate: true}\n",
+    );
     assert!(accepts(&bench, 8080), "firewalld does not let in what was enabled");
-    bench.settles("- firewalld: {port: 8080/tcp, state: disabled, permanent: true, immediate: true}\n");
+    bench.settles(
+        "- firewalld: {port: 8080/tcp, state: disabled, permanent: true, immediate: true}\n",
+    );
     assert!(!accepts(&bench, 8080));
     bench.settles("- service: {name: firewalld, state: stopped, enabled: false}\n");
     assert!(accepts(&bench, 8080), "nothing filters any more");
 
-    bench.settles("- ufw: {rule: allow, port: '22', proto: tcp}\n- ufw: {state: enabled, policy: deny}\n");
+    bench.settles(
+        "- ufw: {rule: allow, port: '22', proto: tcp}\n- ufw: {state: enabled, policy: deny}\n",
+    );
     assert!(!accepts(&bench, 8080), "ufw lets in what it should not");
     bench.settles("- ufw: {rule: allow, port: '8080', proto: tcp}\n");
     assert!(accepts(&bench, 8080), "ufw does not let in what was allowed");
@@ -46,7 +52,8 @@ fn packet_filters_filter() {
     bench.settles("- ufw: {state: disabled}\n");
     assert!(accepts(&bench, 8080));
 
-    let reject = "iptables: {chain: INPUT, protocol: tcp, destination_port: '8080', jump: REJECT, state: ";
+    let reject =
+        "iptables: {chain: INPUT, protocol: tcp, destination_port: '8080', jump: REJECT, state: ";
     bench.settles(&format!("- {reject}present}}\n"));
     assert!(!accepts(&bench, 8080), "iptables lets in what it should not");
     bench.settles(&format!("- {reject}absent}}\n"));
@@ -70,7 +77,9 @@ fn packet_filters_filter() {
 "#;
     bench.settles(&rules.replace("PORT", "").replace("STATE", "started"));
     assert!(!accepts(&bench, 8080), "nftables lets in what it should not");
-    bench.engine(&["apply", "--yes"], &rules.replace("PORT", ", 8080").replace("STATE", "reloaded")).expect(0);
+    bench
+        .engine(&["apply", "--yes"], &rules.replace("PORT", ", 8080").replace("STATE", "reloaded"))
+        .expect(0);
     assert!(accepts(&bench, 8080), "nftables does not let in what was added");
 }
 
@@ -99,7 +108,9 @@ fn file_systems_are_made_and_mounted() {
     bench.engine(&["apply", "--yes"], reboot).expect(0);
     assert_ne!(bench.sh("cat /proc/sys/kernel/random/boot_id"), boot, "the host did not reboot");
     assert_eq!(bench.sh("cat /mnt/ext4/kept /mnt/xfs/kept"), "on ext4\non xfs");
-    bench.settles("- mount: {path: /mnt/xfs, state: absent}\n- mount: {path: /mnt/ext4, state: unmounted}\n");
+    bench.settles(
+        "- mount: {path: /mnt/xfs, state: absent}\n- mount: {path: /mnt/ext4, state: unmounted}\n",
+    );
     assert_eq!(bench.sh("findmnt -no TARGET /mnt/xfs /mnt/ext4 || echo none"), "none");
     assert_eq!(bench.sh("grep -c /mnt /etc/fstab"), "1");
     bench.sh("truncate -s 600M /var/ext4.img; e2fsck -fy /var/ext4.img 2>&1");
@@ -115,7 +126,11 @@ fn users_log_in_and_their_jobs_run() {
     let Some(bench) = Bench::new(&["supervisor", "git"]) else { return };
     let started = Instant::now();
     let key = bench.path().join("id");
-    let made = Command::new("ssh-keygen").args(["-q", "-t", "ed25519", "-N", "", "-f"]).arg(&key).status().unwrap();
+    let made = Command::new("ssh-keygen")
+        .args(["-q", "-t", "ed25519", "-N", "", "-f"])
+        .arg(&key)
+        .status()
+        .unwrap();
     assert!(made.success());
     let tasks = r#"
 - group: {name: makers, gid: 4400}
@@ -133,7 +148,10 @@ fn users_log_in_and_their_jobs_run() {
     bench.settles(tasks);
     let login = |line: &str| {
         let mut ssh = Command::new("ssh");
-        ssh.arg("-F").arg(bench.hosts.ssh_config()).args(["-o", "ControlPath=none", "-o", "IdentitiesOnly=yes", "-i"]).arg(&key);
+        ssh.arg("-F")
+            .arg(bench.hosts.ssh_config())
+            .args(["-o", "ControlPath=none", "-o", "IdentitiesOnly=yes", "-i"])
+            .arg(&key);
         ssh.args(["-l", "dora", "node-0", line]).stdin(Stdio::null());
         let output = ssh.output().unwrap();
         String::from_utf8_lossy(&output.stdout).trim().to_owned()
@@ -169,14 +187,18 @@ fn users_log_in_and_their_jobs_run() {
          git config user.email a@example.com; git config user.name a; echo 1 >f; git add f; git commit -qm 1; git tag v1; \
          echo 2 >f; git commit -qam 2; git push -q origin HEAD:main v1; \
          systemd-run -q -u gitd git daemon --export-all --base-path=/srv/git");
-    let clone = |version: &str| format!("- git: {{repo: 'git://127.0.0.1/app.git', dest: /srv/app, version: {version}}}\n");
+    let clone = |version: &str| {
+        format!("- git: {{repo: 'git://127.0.0.1/app.git', dest: /srv/app, version: {version}}}\n")
+    };
     bench.settles(&clone("v1"));
     assert_eq!(bench.sh("cat /srv/app/f"), "1");
     bench.settles(&clone("main"));
     assert_eq!(bench.sh("cat /srv/app/f"), "2");
 
     // Cron starts jobs on the minute.
-    while started.elapsed() < Duration::from_secs(75) && bench.sh("cat /tmp/told 2>/dev/null || true").is_empty() {
+    while started.elapsed() < Duration::from_secs(75)
+        && bench.sh("cat /tmp/told 2>/dev/null || true").is_empty()
+    {
         std::thread::sleep(Duration::from_secs(1));
     }
     assert_eq!(bench.sh("cat /tmp/told"), "dora", "the job did not run");
@@ -209,7 +231,8 @@ fn packages_come_and_go() {
 - apt: {name: one=1.0}
 "#;
     bench.settles(tasks);
-    let version = || bench.sh("dpkg-query -W -f '${Version} ${db:Status-Status}' one 2>/dev/null || true");
+    let version =
+        || bench.sh("dpkg-query -W -f '${Version} ${db:Status-Status}' one 2>/dev/null || true");
     assert_eq!(version(), "1.0 installed");
     bench.settles("- apt: {name: one, state: present}\n");
     assert_eq!(version(), "1.0 installed");
@@ -217,17 +240,24 @@ fn packages_come_and_go() {
     assert_eq!(version(), "2.0 installed");
     bench.engine(&["apply", "--yes"], "- apt: {name: one=1.0}\n").expect(3);
     bench.settles("- apt: {name: one=1.0, allow_downgrade: true}\n- dpkg_selections: {name: one, selection: hold}\n");
-    assert_eq!((version(), bench.sh("apt-mark showhold")), ("1.0 installed".to_owned(), "one".to_owned()));
+    assert_eq!(
+        (version(), bench.sh("apt-mark showhold")),
+        ("1.0 installed".to_owned(), "one".to_owned())
+    );
     let gone = "- dpkg_selections: {name: one, selection: install}\n- apt: {name: [one, two], state: absent}\n";
     // A current hold does not fail the plan. Removing a package changes its selection again.
     bench.engine(&["plan"], gone).expect(0);
     bench.engine(&["apply", "--yes"], gone).expect(0);
-    assert_eq!((version(), bench.sh("ls /etc/one.conf")), ("1.0 config-files".to_owned(), "/etc/one.conf".to_owned()));
+    assert_eq!(
+        (version(), bench.sh("ls /etc/one.conf")),
+        ("1.0 config-files".to_owned(), "/etc/one.conf".to_owned())
+    );
     bench.settles("- apt: {name: one, state: absent, purge: true}\n");
     assert_eq!(bench.sh("ls /etc/one.conf 2>/dev/null || echo gone"), "gone");
     bench.settles("- apt: {name: 'one=?.*0'}\n");
     assert_eq!(version(), "2.0 installed");
-    let older = bench.engine(&["apply", "--yes"], "- apt: {deb: /root/repo/one_1.0_all.deb}\n").expect(3);
+    let older =
+        bench.engine(&["apply", "--yes"], "- apt: {deb: /root/repo/one_1.0_all.deb}\n").expect(3);
     assert!(older.err.contains("A later version is already installed"), "{}", older.err);
     bench.settles("- apt: {deb: /root/repo/one_1.0_all.deb, allow_downgrade: true}\n");
     assert_eq!(version(), "1.0 installed");
@@ -287,8 +317,13 @@ fn questions_are_asked_at_a_terminal() {
     std::fs::write(folder.path().join("site.yaml"), site).unwrap();
     let line = format!("{} apply --yes site.yaml", built("engine").display());
     let mut script = Command::new("script");
-    script.args(["-q", "-e", "-c", &line, "/dev/null"]).current_dir(folder.path()).env("HOME", folder.path()).env("NO_COLOR", "1");
-    let mut child = script.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    script
+        .args(["-q", "-e", "-c", &line, "/dev/null"])
+        .current_dir(folder.path())
+        .env("HOME", folder.path())
+        .env("NO_COLOR", "1");
+    let mut child =
+        script.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     let mut typed = child.stdin.take().unwrap();
     std::thread::sleep(Duration::from_millis(1500));
     std::io::Write::write_all(&mut typed, b"plain\n").unwrap();

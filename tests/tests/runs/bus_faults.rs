@@ -15,11 +15,18 @@ use tests::{Hosts, Program, program};
 const MOMENTS: usize = 60;
 const DEFAULT_SAMPLE_SIZE: usize = 3;
 const TASKS: usize = 10;
-const WORKERS: [(&str, &str); 4] = [("west-1", "west"), ("west-2", "west"), ("east-1", "east"), ("east-2", "east")];
+const WORKERS: [(&str, &str); 4] =
+    [("west-1", "west"), ("west-2", "west"), ("east-1", "east"), ("east-2", "east")];
 const CONTROLLERS: [&str; 2] = ["desk", "other"];
 
 /// The components that can fail.
-const FAULTS: [&str; 5] = ["a worker", "the controller", "a server of the bus", "the way to a host", "the way to a host, for long"];
+const FAULTS: [&str; 5] = [
+    "a worker",
+    "the controller",
+    "a server of the bus",
+    "the way to a host",
+    "the way to a host, for long",
+];
 
 struct Fleet {
     hosts: Hosts,
@@ -50,7 +57,11 @@ impl Fleet {
         for folder in CONTROLLERS.map(|controller| bus.path(controller).join("shop")) {
             std::fs::create_dir(&folder).unwrap();
             std::fs::write(folder.join("hosts.yaml"), &inventory).unwrap();
-            std::fs::write(folder.join("site.yaml"), format!("- hosts: all\n  gather_facts: false\n  tasks:\n{tasks}")).unwrap();
+            std::fs::write(
+                folder.join("site.yaml"),
+                format!("- hosts: all\n  gather_facts: false\n  tasks:\n{tasks}"),
+            )
+            .unwrap();
         }
         let workers = WORKERS.iter().map(|_| None).collect();
         let home = bus.path(CONTROLLERS[1]);
@@ -67,14 +78,22 @@ impl Fleet {
     }
 
     fn words(&self) -> [String; 7] {
-        ["apply", "--yes", "--bus", &self.bus.url(), "-i", "hosts.yaml", "site.yaml"].map(str::to_owned)
+        ["apply", "--yes", "--bus", &self.bus.url(), "-i", "hosts.yaml", "site.yaml"]
+            .map(str::to_owned)
     }
 
     fn begin(&self) -> Child {
         let home = self.bus.path(CONTROLLERS[0]);
         let mut line = Command::new(program::built("engine"));
-        line.args(self.words()).current_dir(home.join("shop")).env("HOME", &home).env_remove("XDG_CONFIG_HOME");
-        line.stdin(Stdio::null()).stdout(Stdio::null()).stderr(std::fs::File::create(home.join("said")).unwrap()).spawn().unwrap()
+        line.args(self.words())
+            .current_dir(home.join("shop"))
+            .env("HOME", &home)
+            .env_remove("XDG_CONFIG_HOME");
+        line.stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .stderr(std::fs::File::create(home.join("said")).unwrap())
+            .spawn()
+            .unwrap()
     }
 
     fn marks(&self, index: usize) -> String {
@@ -87,7 +106,9 @@ impl Fleet {
         let began = Instant::now();
         loop {
             let said = self.bus.said(CONTROLLERS[1])[heard.len()..].to_owned();
-            let code = said.split_once("others: ended with ").and_then(|(_, rest)| rest.split(' ').next()?.parse().ok());
+            let code = said
+                .split_once("others: ended with ")
+                .and_then(|(_, rest)| rest.split(' ').next()?.parse().ok());
             if code.is_some() || began.elapsed() > Duration::from_secs(300) {
                 return (code, said);
             }
@@ -103,7 +124,10 @@ impl Fleet {
         let mut run = self.begin();
         let (fault, which) = (FAULTS[moment % FAULTS.len()], moment / FAULTS.len());
         while self.marks(which % 4).lines().count() <= which % (TASKS - 1) {
-            assert!(began.elapsed() < Duration::from_secs(90) && run.try_wait().unwrap().is_none(), "it is not under way");
+            assert!(
+                began.elapsed() < Duration::from_secs(90) && run.try_wait().unwrap().is_none(),
+                "it is not under way"
+            );
             std::thread::sleep(Duration::from_millis(50));
         }
         match moment % FAULTS.len() {
@@ -138,13 +162,23 @@ impl Fleet {
             self.work(which % 4);
         }
         let once: String = (0..TASKS).map(|number| format!("{number}\n")).collect();
-        let wrong: Vec<String> =
-            (0..4).map(|index| self.marks(index)).filter(|marks| *marks != once).map(|marks| marks.replace('\n', " ")).collect();
-        eprintln!("moment {moment}, {fault}: exit {code:?}, then {last:?}, {} wrong, {:.0} s", wrong.len(), began.elapsed().as_secs_f64());
+        let wrong: Vec<String> = (0..4)
+            .map(|index| self.marks(index))
+            .filter(|marks| *marks != once)
+            .map(|marks| marks.replace('\n', " "))
+            .collect();
+        eprintln!(
+            "moment {moment}, {fault}: exit {code:?}, then {last:?}, {} wrong, {:.0} s",
+            wrong.len(),
+            began.elapsed().as_secs_f64()
+        );
         // The other faults must need neither intervention nor a takeover.
         let alone = code == Some(0) || matches!(moment % FAULTS.len(), 1 | 4);
-        let alone = alone && (moment % FAULTS.len() == 1 || !self.bus.said(CONTROLLERS[1])[heard.len()..].contains("goes on here"));
-        (last != Some(0) || !alone || !wrong.is_empty()).then(|| format!("moment {moment}, {fault}: {last:?} {wrong:?}\n{said}"))
+        let alone = alone
+            && (moment % FAULTS.len() == 1
+                || !self.bus.said(CONTROLLERS[1])[heard.len()..].contains("goes on here"));
+        (last != Some(0) || !alone || !wrong.is_empty())
+            .then(|| format!("moment {moment}, {fault}: {last:?} {wrong:?}\n{said}"))
     }
 }
 
@@ -152,7 +186,11 @@ fn selected_moments() -> Vec<usize> {
     match std::env::var("ENGINE_FAULTS").unwrap_or_default().as_str() {
         "all" => (0..MOMENTS).collect(),
         "" => {
-            let seed = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap().subsec_nanos() as usize / 1000;
+            let seed = std::time::SystemTime::now()
+                .duration_since(std::time::UNIX_EPOCH)
+                .unwrap()
+                .subsec_nanos() as usize
+                / 1000;
             // Skip the faults that take a minute.
             (0..DEFAULT_SAMPLE_SIZE)
                 .map(|at| (seed + at * (MOMENTS / DEFAULT_SAMPLE_SIZE + 1)) % MOMENTS)
@@ -168,6 +206,7 @@ fn whatever_fails_on_the_way_each_task_is_done_once() {
     let Some(mut fleet) = Fleet::new() else { return };
     let moments = selected_moments();
     eprintln!("moments (ENGINE_FAULTS): {moments:?}");
-    let wrong: Vec<String> = moments.into_iter().filter_map(|moment| fleet.fail_at(moment)).collect();
+    let wrong: Vec<String> =
+        moments.into_iter().filter_map(|moment| fleet.fail_at(moment)).collect();
     assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
 }

@@ -34,7 +34,10 @@ const PUBLIC_ARGUMENTS: [(&str, &str); 4] = [
          *.login_host *.login_db *.replica_set *.uri *.server_url *.ca_cert *.kubeconfig *.revision *.version *.names *.tag *.cron_file *.question *.source *.domain *.store *.installroot deploy_helper.*_path \
          getent.*",
     ),
-    ("says who it is: passwords go another way", "*.username *.repo_username user.comment user.home user.shell user.umask"),
+    (
+        "says who it is: passwords go another way",
+        "*.username *.repo_username user.comment user.home user.shell user.umask",
+    ),
     (
         "a program, or words of its own",
         "*.executable *.binary_path *.supervisorctl_path *.bindir *.command *.cmd *.cmd_args *.build_flags *.extra_args *.extra_args_precommand \
@@ -62,7 +65,8 @@ const COMMANDS: [&str; 10] = [
 ];
 
 /// The paths where programs leave logs, state and reports.
-const SEARCHED_PATHS: &str = "/var/lib/engine /var/log /run /tmp /var/tmp /root/.cache plan.json done.html";
+const SEARCHED_PATHS: &str =
+    "/var/lib/engine /var/log /run /tmp /var/tmp /root/.cache plan.json done.html";
 
 #[test]
 fn secrets_are_shown_to_nobody() {
@@ -71,20 +75,36 @@ fn secrets_are_shown_to_nobody() {
     let count = if of == 1 { 2 } else { 1 };
     let Some(hosts) = Hosts::for_case(count, &["strace", "git"]) else { return };
     let home = tempfile::tempdir().unwrap();
-    let known = Program::engine(["modules", "--json"], home.path(), home.path()).run().expect(0).out;
+    let known =
+        Program::engine(["modules", "--json"], home.path(), home.path()).run().expect(0).out;
     let known: Vec<Value> = serde_json::from_str(&known).unwrap();
-    let mut known: Vec<&Value> =
-        known.iter().filter(|m| !SKIPPED_MODULES.iter().any(|name| m["name"].as_str().unwrap().starts_with(name))).collect();
+    let mut known: Vec<&Value> = known
+        .iter()
+        .filter(|m| {
+            !SKIPPED_MODULES.iter().any(|name| m["name"].as_str().unwrap().starts_with(name))
+        })
+        .collect();
     // Run these modules last, because they make the rest of a plan less certain.
-    known.sort_by_key(|module| matches!(module["name"].as_str(), Some("command" | "shell" | "script" | "raw" | "expect")));
-    let modules: Vec<&Value> =
-        known.into_iter().enumerate().filter(|(number, _)| number % of == part - 1).map(|(_, module)| module).collect();
+    known.sort_by_key(|module| {
+        matches!(module["name"].as_str(), Some("command" | "shell" | "script" | "raw" | "expect"))
+    });
+    let modules: Vec<&Value> = known
+        .into_iter()
+        .enumerate()
+        .filter(|(number, _)| number % of == part - 1)
+        .map(|(_, module)| module)
+        .collect();
     thread::scope(|scope| {
         let try_some = |index: usize| {
-            let (hosts, some) = (&hosts, modules.iter().skip(index).step_by(count).copied().collect::<Vec<_>>());
+            let (hosts, some) =
+                (&hosts, modules.iter().skip(index).step_by(count).copied().collect::<Vec<_>>());
             scope.spawn(move || try_all(hosts, index, &some))
         };
-        (0..count).map(try_some).collect::<Vec<_>>().into_iter().for_each(|some| some.join().unwrap());
+        (0..count)
+            .map(try_some)
+            .collect::<Vec<_>>()
+            .into_iter()
+            .for_each(|some| some.join().unwrap());
     });
 }
 
@@ -92,10 +112,16 @@ fn secrets_are_shown_to_nobody() {
 fn try_all(hosts: &Hosts, index: usize, modules: &[&Value]) {
     let root = hosts.root(index);
     std::fs::create_dir_all(root.join("srv/case/group_vars/all")).unwrap();
-    let write = |name: &str, text: Value| std::fs::write(root.join("srv/case").join(name), format!("{text:#}\n")).unwrap();
+    let write = |name: &str, text: Value| {
+        std::fs::write(root.join("srv/case").join(name), format!("{text:#}\n")).unwrap()
+    };
     let (mut hidden, mut plain, mut given) = (Map::new(), Map::new(), BTreeMap::new());
-    let mut tasks: Vec<Value> = modules.iter().flat_map(|module| tasks(module, &mut hidden, &mut plain, &mut given)).collect();
-    tasks.push(json!({"git": {"repo": "http://me:{{ door }}@127.0.0.1:9/app", "dest": "/srv/app"}}));
+    let mut tasks: Vec<Value> = modules
+        .iter()
+        .flat_map(|module| tasks(module, &mut hidden, &mut plain, &mut given))
+        .collect();
+    tasks
+        .push(json!({"git": {"repo": "http://me:{{ door }}@127.0.0.1:9/app", "dest": "/srv/app"}}));
     // The history records the hostname, so reset it to a value that is not secret.
     tasks.push(json!({"hostname": {"name": "here"}}));
     hidden.insert("door".into(), CAROLS_PASSWORD.into());
@@ -103,15 +129,22 @@ fn try_all(hosts: &Hosts, index: usize, modules: &[&Value]) {
     write("group_vars/all/plain.json", plain.into());
     // Login passwords, like those in URLs, must not leak either.
     let there = json!({"hosts": "there", "gather_facts": false, "become": true, "tasks": [{"command": "id -u"}]});
-    write("site.json", json!([there, {"hosts": "here", "gather_facts": false, "ignore_errors": true, "tasks": tasks}]));
+    write(
+        "site.json",
+        json!([there, {"hosts": "here", "gather_facts": false, "ignore_errors": true, "tasks": tasks}]),
+    );
     let login = json!({"ansible_host": "127.0.0.1", "ansible_user": "carol", "ansible_password": "{{ door }}",
         "ansible_become_password": "{{ door }}", "ansible_host_key_checking": false});
-    write("hosts.json", json!({"all": {"hosts": {"here": {"ansible_connection": "local"}, "there": login}}}));
+    write(
+        "hosts.json",
+        json!({"all": {"hosts": {"here": {"ansible_connection": "local"}, "there": login}}}),
+    );
     std::fs::copy(built("engine"), root.join("usr/local/bin/engine")).unwrap();
     let run = |line: &str| {
         let way = "way='-i hosts.json --vault-password-file hosts.json'; with=\"$way site.json\"";
         let output = hosts.run(index, &format!("cd /srv/case; {way}; {line}")).unwrap();
-        String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr)
+        String::from_utf8_lossy(&output.stdout).into_owned()
+            + &String::from_utf8_lossy(&output.stderr)
     };
     run(&format!(
         "cd /usr/local/bin; ln -s engine ansible-playbook; for name in {STAND_INS}; do \
@@ -122,15 +155,33 @@ fn try_all(hosts: &Hosts, index: usize, modules: &[&Value]) {
     let mut shown = Vec::new();
     for line in COMMANDS {
         let said = run(line);
-        let found = said.lines().filter(|line| !leaked_arguments(line, &given).is_empty() || line.contains(CAROLS_PASSWORD));
-        shown
-            .extend(found.map(|found| format!("{line}: {} {}", leaked_arguments(found, &given).join(" "), &found[..found.len().min(200)])));
+        let found = said.lines().filter(|line| {
+            !leaked_arguments(line, &given).is_empty() || line.contains(CAROLS_PASSWORD)
+        });
+        shown.extend(found.map(|found| {
+            format!(
+                "{line}: {} {}",
+                leaked_arguments(found, &given).join(" "),
+                &found[..found.len().min(200)]
+            )
+        }));
     }
     assert_eq!(shown, Vec::<String>::new());
-    let kept = run(&format!("cat trace; journalctl; grep -rhiaE '{MARK}|{CAROLS_PASSWORD}' {SEARCHED_PATHS}"));
+    let kept = run(&format!(
+        "cat trace; journalctl; grep -rhiaE '{MARK}|{CAROLS_PASSWORD}' {SEARCHED_PATHS}"
+    ));
     assert!(kept.matches("execve(").count() > 100 && !kept.contains(CAROLS_PASSWORD));
-    let is_name = |what: &str| PUBLIC_ARGUMENTS.iter().flat_map(|(_, names)| names.split(' ')).any(|name| matches_pattern(name, what));
-    let kept: BTreeSet<&str> = kept.lines().flat_map(|line| leaked_arguments(line, &given)).filter(|what| !is_name(what)).collect();
+    let is_name = |what: &str| {
+        PUBLIC_ARGUMENTS
+            .iter()
+            .flat_map(|(_, names)| names.split(' '))
+            .any(|name| matches_pattern(name, what))
+    };
+    let kept: BTreeSet<&str> = kept
+        .lines()
+        .flat_map(|line| leaked_arguments(line, &given))
+        .filter(|what| !is_name(what))
+        .collect();
     assert_eq!(kept, BTreeSet::new(), "in command lines, files or logs");
 }
 
@@ -161,24 +212,33 @@ fn tasks(
     let name = module["name"].as_str().unwrap();
     let example = module["examples"].get(0).cloned().unwrap_or_else(|| json!({}));
     let takes_text = |argument: &&Value| {
-        let is_other = matches!(argument["type"].as_str(), Some("boolean" | "integer" | "number" | "mode"));
+        let is_other =
+            matches!(argument["type"].as_str(), Some("boolean" | "integer" | "number" | "mode"));
         !is_other && argument["choices"].as_array().is_none_or(Vec::is_empty)
     };
     let mut tasks = Vec::new();
-    for (number, argument) in module["arguments"].as_array().into_iter().flatten().filter(takes_text).enumerate() {
-        let (kind, argument) = (argument["type"].as_str().unwrap_or_default(), argument["name"].as_str().unwrap());
+    for (number, argument) in
+        module["arguments"].as_array().into_iter().flatten().filter(takes_text).enumerate()
+    {
+        let (kind, argument) =
+            (argument["type"].as_str().unwrap_or_default(), argument["name"].as_str().unwrap());
         let is_password = kind == "string" && argument.contains("password");
         let is_name = kind == "path" || ["path", "dest", "name"].contains(&argument);
         // Other tasks can discover a file's owner by inspecting the file.
         let is_found = is_name || ["owner", "group"].contains(&argument);
-        let (secrets, list) = if is_password || !is_found && number % 2 == 1 { (&mut *plain, "plain") } else { (&mut *hidden, "hidden") };
+        let (secrets, list) = if is_password || !is_found && number % 2 == 1 {
+            (&mut *plain, "plain")
+        } else {
+            (&mut *hidden, "hidden")
+        };
         let key = format!("{list}_{name}__{argument}");
         let value = json!(format!("{{{{ {key} }}}}"));
         // Use paths outside the test's directory, where messages would mention files with these
         // names.
         let place = if is_name && argument != "name" { "/srv/" } else { "" };
         // Make the secrets dissimilar, so that no "did you mean" hint suggests another one.
-        let digits: String = Sha256::digest(&key).iter().take(8).map(|byte| format!("{byte:02x}")).collect();
+        let digits: String =
+            Sha256::digest(&key).iter().take(8).map(|byte| format!("{byte:02x}")).collect();
         secrets.insert(key, format!("{place}{MARK}{digits}").into());
         given.insert(format!("{MARK}{digits}"), format!("{name}.{argument}"));
         let value = match kind {
@@ -189,7 +249,13 @@ fn tasks(
         let mut args = example.clone();
         args[argument] = value;
         // Keys of the usual size take seconds to generate and make no difference to this test.
-        if name.starts_with("openssl") && module["arguments"].as_array().into_iter().flatten().any(|other| other["name"] == "size") {
+        if name.starts_with("openssl")
+            && module["arguments"]
+                .as_array()
+                .into_iter()
+                .flatten()
+                .any(|other| other["name"] == "size")
+        {
             args["size"] = json!(1024);
         }
         tasks.push(json!({"name": format!("{name} {argument}"), name: args, "timeout": 5, "no_log": list == "plain" && !is_password}));

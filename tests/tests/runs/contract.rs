@@ -1,8 +1,10 @@
-//! The module contract on real hosts: a saved plan lists every change and applies, and a second apply changes nothing.
+//! The module contract on real hosts: a saved plan lists every change and applies, and a second
+//! apply changes nothing.
 //!
-//! Each test runs the playbook `tests/contract/GROUP.yaml`, after `tests/contract/setup/GROUP.yaml` if that exists. Every task needs a
-//! unique name and must change something, unless its module is read-only. A task that reports a change on every run needs the tag
-//! `not_idempotent`. Modules that cannot run on a test host are listed in `tests/contract/not-covered.yaml`.
+//! Each test runs the playbook `tests/contract/GROUP.yaml`, after `tests/contract/setup/GROUP.yaml`
+//! if that exists. Every task needs a unique name and must change something, unless its module is
+//! read-only. A task that reports a change on every run needs the tag `not_idempotent`. Modules
+//! that cannot run on a test host are listed in `tests/contract/not-covered.yaml`.
 //!
 //! Each distinct package list builds an image layer, so reuse the list of another test if possible.
 
@@ -33,7 +35,8 @@ fn contract_dir() -> PathBuf {
 }
 
 fn read_yaml(path: &Path) -> Value {
-    let text = std::fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+    let text =
+        std::fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
     serde_yaml::from_str(&text).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
@@ -42,7 +45,8 @@ fn tasks_of(plays: &Value) -> impl Iterator<Item = &Value> {
     plays.as_array().unwrap().iter().flat_map(|play| play["tasks"].as_array().unwrap())
 }
 
-/// Returns the module that a task's key names. Modules in the `library` directory run through `foreign`.
+/// Returns the module that a task's key names. Modules in the `library` directory run through
+/// `foreign`.
 fn find_module(key: &str) -> Option<&'static Module> {
     if contract_dir().join("library").join(key).exists() { find("foreign") } else { find(key) }
 }
@@ -51,20 +55,32 @@ fn read_tasks(group: &str) -> Vec<Task> {
     let playbook = read_yaml(&contract_dir().join(format!("{group}.yaml")));
     let mut tasks: Vec<Task> = Vec::new();
     for task in tasks_of(&playbook) {
-        let name = task["name"].as_str().unwrap_or_else(|| panic!("{group}.yaml: a task has no name: {task}"));
-        assert!(tasks.iter().all(|other| other.name != name), "{group}.yaml: two tasks are named `{name}`");
+        let name = task["name"]
+            .as_str()
+            .unwrap_or_else(|| panic!("{group}.yaml: a task has no name: {task}"));
+        assert!(
+            tasks.iter().all(|other| other.name != name),
+            "{group}.yaml: two tasks are named `{name}`"
+        );
         let module = task.as_object().unwrap().keys().find_map(|key| find_module(key));
-        let module = module.unwrap_or_else(|| panic!("{group}.yaml: `{name}` uses no module of the registry"));
-        let idempotent = !task["tags"].as_array().into_iter().flatten().any(|tag| tag == NOT_IDEMPOTENT_TAG);
+        let module = module
+            .unwrap_or_else(|| panic!("{group}.yaml: `{name}` uses no module of the registry"));
+        let idempotent =
+            !task["tags"].as_array().into_iter().flatten().any(|tag| tag == NOT_IDEMPOTENT_TAG);
         tasks.push(Task { name: name.to_owned(), module, idempotent });
     }
     tasks
 }
 
-/// Returns a task's final status from the output of `engine apply --verbose`, which has lines such as `changed  node-0  NAME  0.1s`.
+/// Returns a task's final status from the output of `engine apply --verbose`, which has lines such
+/// as `changed  node-0  NAME  0.1s`.
 fn reported_status<'a>(run: &'a Run, task: &Task) -> Option<&'a str> {
     let host_and_name = format!("  {HOST}  {}  ", task.name);
-    run.err.lines().rev().find_map(|line| line.split_once(&host_and_name)).map(|(status, _)| status.trim())
+    run.err
+        .lines()
+        .rev()
+        .find_map(|line| line.split_once(&host_and_name))
+        .map(|(status, _)| status.trim())
 }
 
 /// Checks the contract for one group's playbook.
@@ -80,15 +96,19 @@ fn check_contract(group: &str, inventory: &str) {
         engine(&["apply", "--yes", "-i", &inventory_path, &setup]).expect(0);
     }
     let playbook = format!("{group}.yaml");
-    let plan_run = engine(&["plan", "-i", &inventory_path, &playbook, "--out", &plan_path]).expect(0);
+    let plan_run =
+        engine(&["plan", "-i", &inventory_path, &playbook, "--out", &plan_path]).expect(0);
     let plan: Value = serde_json::from_str(&std::fs::read_to_string(&plan_path).unwrap()).unwrap();
     // This fails if a task makes a change that the plan does not list.
     let first_apply = engine(&["apply", "--yes", "--verbose", &plan_path]).expect(0);
-    let second_apply = engine(&["apply", "--yes", "--verbose", "-i", &inventory_path, &playbook]).expect(0);
+    let second_apply =
+        engine(&["apply", "--yes", "--verbose", "-i", &inventory_path, &playbook]).expect(0);
 
     let mut violations = Vec::new();
     for task in read_tasks(group) {
-        let mut report = |problem: String| violations.push(format!("`{}` ({}): {problem}", task.name, task.module.name));
+        let mut report = |problem: String| {
+            violations.push(format!("`{}` ({}): {problem}", task.name, task.module.name))
+        };
         let read_only = task.module.foresight == Foresight::Reads;
 
         let entry = tasks_of(&plan["plays"]).find(|entry| entry["name"] == task.name.as_str());
@@ -97,7 +117,8 @@ fn check_contract(group: &str, inventory: &str) {
             report("the plan lists no change".to_owned());
         }
 
-        let expected = if !read_only || !task.idempotent || planned == Some("yes") { "changed" } else { "ok" };
+        let expected =
+            if !read_only || !task.idempotent || planned == Some("yes") { "changed" } else { "ok" };
         let status = reported_status(&first_apply, &task);
         if status != Some(expected) {
             report(format!("applying the saved plan reported {status:?}, expected {expected}"));
@@ -107,7 +128,10 @@ fn check_contract(group: &str, inventory: &str) {
         let expected: &[&str] = if task.idempotent { &["ok", "skipped"] } else { &["changed"] };
         let status = reported_status(&second_apply, &task);
         if !status.is_some_and(|status| expected.contains(&status)) {
-            report(format!("the second apply reported {status:?}, expected {}", expected.join(" or ")));
+            report(format!(
+                "the second apply reported {status:?}, expected {}",
+                expected.join(" or ")
+            ));
         }
     }
     assert!(
@@ -134,22 +158,39 @@ fn every_module_is_covered_or_listed() {
     let mut covered = BTreeSet::new();
     for entry in std::fs::read_dir(contract_dir()).unwrap() {
         let file_name = entry.unwrap().file_name().into_string().unwrap();
-        let Some(group) = file_name.strip_suffix(".yaml").filter(|_| file_name != NOT_COVERED_FILE) else { continue };
-        assert!(include_str!("contract.rs").contains(&format!("#[test]\nfn {group}()")), "no test runs {file_name}");
+        let Some(group) = file_name.strip_suffix(".yaml").filter(|_| file_name != NOT_COVERED_FILE)
+        else {
+            continue;
+        };
+        assert!(
+            include_str!("contract.rs").contains(&format!("#[test]\nfn {group}()")),
+            "no test runs {file_name}"
+        );
         covered.extend(read_tasks(group).iter().map(|task| full_name(task.module)));
     }
 
-    let reasons: BTreeMap<String, String> = serde_json::from_value(read_yaml(&contract_dir().join(NOT_COVERED_FILE))).unwrap();
+    let reasons: BTreeMap<String, String> =
+        serde_json::from_value(read_yaml(&contract_dir().join(NOT_COVERED_FILE))).unwrap();
     let mut listed = BTreeSet::new();
     for (name, reason) in &reasons {
         assert!(!reason.is_empty(), "{NOT_COVERED_FILE} gives no reason for `{name}`");
-        listed.insert(full_name(find(name).unwrap_or_else(|| panic!("{NOT_COVERED_FILE} lists the unknown module `{name}`"))));
+        listed
+            .insert(full_name(find(name).unwrap_or_else(|| {
+                panic!("{NOT_COVERED_FILE} lists the unknown module `{name}`")
+            })));
     }
 
     let both: Vec<&String> = covered.intersection(&listed).collect();
     assert!(both.is_empty(), "remove these covered modules from {NOT_COVERED_FILE}: {both:?}");
-    let missing: Vec<String> = MODULES.iter().map(full_name).filter(|name| !covered.contains(name) && !listed.contains(name)).collect();
-    assert!(missing.is_empty(), "add these modules to a playbook in tests/contract, or to {NOT_COVERED_FILE}: {missing:?}");
+    let missing: Vec<String> = MODULES
+        .iter()
+        .map(full_name)
+        .filter(|name| !covered.contains(name) && !listed.contains(name))
+        .collect();
+    assert!(
+        missing.is_empty(),
+        "add these modules to a playbook in tests/contract, or to {NOT_COVERED_FILE}: {missing:?}"
+    );
 }
 
 #[test]
@@ -263,7 +304,18 @@ fn system() {
 fn tools() {
     check_on_test_host(
         "tools",
-        &["acl", "libcap2-bin", "rsync", "git", "subversion", "make", "locales", "supervisor", "apache2", "haproxy"],
+        &[
+            "acl",
+            "libcap2-bin",
+            "rsync",
+            "git",
+            "subversion",
+            "make",
+            "locales",
+            "supervisor",
+            "apache2",
+            "haproxy",
+        ],
     );
 }
 

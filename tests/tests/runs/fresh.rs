@@ -11,7 +11,8 @@ use tests::{Hosts, Program, program};
 
 /// Iterates over the tasks of a single-host saved plan, each with its result.
 fn rows(plan: &Value) -> impl Iterator<Item = (&Value, &Value)> {
-    let tasks = plan["plays"].as_array().unwrap().iter().flat_map(|play| play["tasks"].as_array().unwrap());
+    let tasks =
+        plan["plays"].as_array().unwrap().iter().flat_map(|play| play["tasks"].as_array().unwrap());
     tasks.flat_map(|task| task["hosts"].as_object().unwrap().values().map(move |row| (task, row)))
 }
 
@@ -21,12 +22,19 @@ fn changes(row: &Value) -> impl Iterator<Item = &Value> {
 
 /// Returns the literal lines that a playbook writes, excluding those with templates.
 fn lines_to_write(playbook: &Value) -> Vec<String> {
-    let tasks = playbook.as_array().unwrap().iter().flat_map(|play| play["tasks"].as_array().unwrap());
+    let tasks =
+        playbook.as_array().unwrap().iter().flat_map(|play| play["tasks"].as_array().unwrap());
     let texts = tasks.flat_map(|task| {
         let args = task.as_object().unwrap().values().filter_map(Value::as_object);
-        args.flat_map(|args| ["content", "block", "line"].into_iter().filter_map(|name| args.get(name)?.as_str())).collect::<Vec<_>>()
+        args.flat_map(|args| {
+            ["content", "block", "line"].into_iter().filter_map(|name| args.get(name)?.as_str())
+        })
+        .collect::<Vec<_>>()
     });
-    let lines = texts.flat_map(str::lines).map(str::trim).filter(|line| !line.is_empty() && !line.contains("{{"));
+    let lines = texts
+        .flat_map(str::lines)
+        .map(str::trim)
+        .filter(|line| !line.is_empty() && !line.contains("{{"));
     lines.map(str::to_owned).collect()
 }
 
@@ -38,10 +46,16 @@ fn usual_playbooks_show_what_they_will_write() {
     std::fs::write(home.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     let inventory = home.path().join("hosts.yaml").display().to_string();
     let plan = |name: &str, more: &[&str]| {
-        Program::engine(["plan", "-i", &inventory, name].iter().chain(more), home.path(), &folder).run().expect(0).out
+        Program::engine(["plan", "-i", &inventory, name].iter().chain(more), home.path(), &folder)
+            .run()
+            .expect(0)
+            .out
     };
     let (mut all, mut unknown, mut hidden) = (0, Vec::new(), Vec::new());
-    let mut names: Vec<_> = std::fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
+    let mut names: Vec<_> = std::fs::read_dir(&folder)
+        .unwrap()
+        .map(|entry| entry.unwrap().file_name().into_string().unwrap())
+        .collect();
     names.retain(|name| name.ends_with(".yaml"));
     names.sort();
     for name in &names {
@@ -53,12 +67,23 @@ fn usual_playbooks_show_what_they_will_write() {
             }
         }
         let shown = plan(name, &[]);
-        let playbook: Value = serde_yaml::from_str(&std::fs::read_to_string(folder.join(name)).unwrap()).unwrap();
-        hidden.extend(lines_to_write(&playbook).into_iter().filter(|line| !shown.contains(line)).map(|line| format!("{name}: {line}")));
+        let playbook: Value =
+            serde_yaml::from_str(&std::fs::read_to_string(folder.join(name)).unwrap()).unwrap();
+        hidden.extend(
+            lines_to_write(&playbook)
+                .into_iter()
+                .filter(|line| !shown.contains(line))
+                .map(|line| format!("{name}: {line}")),
+        );
     }
     assert!(names.len() >= 20 && all > 100);
     assert_eq!(hidden, Vec::<String>::new(), "lines that no plan shows");
-    assert!(unknown.len() * 10 <= all, "{} of {all} are known after apply:\n{}", unknown.len(), unknown.join("\n"));
+    assert!(
+        unknown.len() * 10 <= all,
+        "{} of {all} are known after apply:\n{}",
+        unknown.len(),
+        unknown.join("\n")
+    );
 }
 
 /// A seeded random number generator.
@@ -66,7 +91,8 @@ struct Dice(u64);
 
 impl Dice {
     fn throw(&mut self, sides: usize) -> usize {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        self.0 =
+            self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (self.0 >> 33) as usize % sides
     }
 
@@ -109,24 +135,39 @@ const FILES: [&str; 9] = [
     "/etc/own.conf",
     "/usr/local/bin/own",
 ];
-const FOLDERS: [&str; 5] = ["/etc/plum", "/etc/plum/conf.d", "/var/lib/plum", "/var/lib/quince", "/srv/data"];
+const FOLDERS: [&str; 5] =
+    ["/etc/plum", "/etc/plum/conf.d", "/var/lib/plum", "/var/lib/quince", "/srv/data"];
 
 /// Generates a random task.
 fn task(dice: &mut Dice, number: usize) -> Value {
     let file = dice.one_of(&FILES);
     let text = ["size = 1\n", "size = 2\n", "from = plum\nsize = 1\n"][dice.throw(3)];
     let mut task = match dice.throw(14) {
-        0 | 1 => json!({"apt": {"name": dice.one_of(&["plum", "plum-common", "quince", "quince-extras"])}}),
+        0 | 1 => {
+            json!({"apt": {"name": dice.one_of(&["plum", "plum-common", "quince", "quince-extras"])}})
+        }
         2..=4 => json!({"copy": {"dest": file, "content": text}}),
-        5 => json!({"lineinfile": {"path": file, "regexp": "^size", "line": "size = 3", "create": true}}),
+        5 => {
+            json!({"lineinfile": {"path": file, "regexp": "^size", "line": "size = 3", "create": true}})
+        }
         6 => json!({"blockinfile": {"path": file, "block": "more = 1", "create": true}}),
         7 => json!({"file": {"path": file, "state": "absent"}}),
-        8 => json!({"file": {"path": dice.one_of(&FOLDERS), "state": "directory", "mode": dice.one_of(&["0755", "0750"])}}),
-        9 => json!({"user": {"name": dice.one_of(&["plum", "own"]), "system": true, "create_home": false, "shell": "/bin/sh"}}),
+        8 => {
+            json!({"file": {"path": dice.one_of(&FOLDERS), "state": "directory", "mode": dice.one_of(&["0755", "0750"])}})
+        }
+        9 => {
+            json!({"user": {"name": dice.one_of(&["plum", "own"]), "system": true, "create_home": false, "shell": "/bin/sh"}})
+        }
         10 => json!({"stat": {"path": file}, "register": "seen"}),
-        11 => json!({"copy": {"dest": "/srv/seen", "content": "seen\n"}, "when": "seen.stat.exists | default(false)"}),
-        12 => json!({"systemd": {"name": dice.one_of(&["plum", "quince-worker"]), "state": "started", "enabled": true}}),
-        _ => json!({"file": {"src": dice.one_of(&FILES), "dest": "/srv/link", "state": "link", "force": true}}),
+        11 => {
+            json!({"copy": {"dest": "/srv/seen", "content": "seen\n"}, "when": "seen.stat.exists | default(false)"})
+        }
+        12 => {
+            json!({"systemd": {"name": dice.one_of(&["plum", "quince-worker"]), "state": "started", "enabled": true}})
+        }
+        _ => {
+            json!({"file": {"src": dice.one_of(&FILES), "dest": "/srv/link", "state": "link", "force": true}})
+        }
     };
     // A task fails if a package that it needs is missing; the other tasks continue.
     task["name"] = json!(format!("task {number}"));
@@ -167,14 +208,26 @@ fn what_a_plan_says_of_random_tasks_is_what_their_apply_does() {
     for seed in 0..count {
         let mut dice = Dice(seed * 7919 + 1);
         let tasks: Vec<Value> = (0..12).map(|number| task(&mut dice, number)).collect();
-        write("site.yaml", format!("{:#}", json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}])));
+        write(
+            "site.yaml",
+            format!("{:#}", json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}])),
+        );
         hosts.run(0, clean).unwrap();
         let before = State::of(&hosts, 0, &IGNORED_PATHS).lasting();
         let planned = engine(&["plan", "-i", "hosts.yaml", "site.yaml", "--out", "plan.json"]);
-        let plan: Value = serde_json::from_str(&std::fs::read_to_string(folder.path().join("plan.json")).unwrap()).unwrap();
+        let plan: Value = serde_json::from_str(
+            &std::fs::read_to_string(folder.path().join("plan.json")).unwrap(),
+        )
+        .unwrap();
         let applied = engine(&["apply", "--yes", "plan.json"]);
-        let mut tell =
-            |what: String| wrong.push(format!("ENGINE_PLAYBOOKS={} (seed {seed}): {what}\n{}\n{}", seed + 1, planned.out, applied.err));
+        let mut tell = |what: String| {
+            wrong.push(format!(
+                "ENGINE_PLAYBOOKS={} (seed {seed}): {what}\n{}\n{}",
+                seed + 1,
+                planned.out,
+                applied.err
+            ))
+        };
         if applied.code != 0 {
             tell(format!("the reviewed plan ended with {}", applied.code));
             continue;
@@ -198,29 +251,49 @@ fn plan_mismatches(plan: &Value, changed: &[String], root: &Path) -> Vec<String>
         for change in changes(row) {
             let name = change["name"].as_str().unwrap();
             named.push(name);
-            let content = change["fields"].as_array().into_iter().flatten().find(|field| field["name"] == "content");
+            let content = change["fields"]
+                .as_array()
+                .into_iter()
+                .flatten()
+                .find(|field| field["name"] == "content");
             // The last write wins.
-            texts.insert(name, content.and_then(|field| field["after"].as_str()).filter(|_| change["action"] != "delete"));
+            texts.insert(
+                name,
+                content
+                    .and_then(|field| field["after"].as_str())
+                    .filter(|_| change["action"] != "delete"),
+            );
         }
     }
     let mut wrong = Vec::new();
     for (name, text) in texts.iter().filter_map(|(name, text)| Some((name, (*text)?))) {
-        let found = std::fs::read_to_string(root.join(name.trim_start_matches('/'))).unwrap_or_default();
+        let found =
+            std::fs::read_to_string(root.join(name.trim_start_matches('/'))).unwrap_or_default();
         if found != text {
             wrong.push(format!("{name} was to hold {text:?}, and holds {found:?}"));
         }
     }
-    let lists = std::fs::read_dir(root.join("var/lib/dpkg/info")).unwrap().flatten().map(|entry| entry.path());
+    let lists = std::fs::read_dir(root.join("var/lib/dpkg/info"))
+        .unwrap()
+        .flatten()
+        .map(|entry| entry.path());
     let lists = lists.filter(|list| list.extension().is_some_and(|end| end == "list"));
-    let own = lists.filter(|list| ["plum", "quince"].iter().any(|name| list.to_string_lossy().contains(name)));
-    let brought: Vec<String> =
-        own.flat_map(|list| std::fs::read_to_string(list).unwrap().lines().map(String::from).collect::<Vec<_>>()).collect();
-    let of_accounts = ["/etc/passwd", "/etc/group", "/etc/shadow", "/etc/gshadow", "/etc/subuid", "/etc/subgid"];
+    let own = lists
+        .filter(|list| ["plum", "quince"].iter().any(|name| list.to_string_lossy().contains(name)));
+    let brought: Vec<String> = own
+        .flat_map(|list| {
+            std::fs::read_to_string(list).unwrap().lines().map(String::from).collect::<Vec<_>>()
+        })
+        .collect();
+    let of_accounts =
+        ["/etc/passwd", "/etc/group", "/etc/shadow", "/etc/gshadow", "/etc/subuid", "/etc/subgid"];
     for line in changed.iter().filter(|_| !open) {
         // dpkg writes its version of a configuration file next to one that a task created earlier.
         let path = line[2..].split_once(": ").map_or(&line[2..], |(path, _)| path);
         let path = path.strip_suffix(".dpkg-dist").unwrap_or(path);
-        let is_told = of_accounts.contains(&path) || named.contains(&path) || brought.iter().any(|brought| brought == path);
+        let is_told = of_accounts.contains(&path)
+            || named.contains(&path)
+            || brought.iter().any(|brought| brought == path);
         if path.starts_with('/') && !is_told {
             wrong.push(format!("no plan tells of {line}"));
         }

@@ -19,20 +19,30 @@ impl Fixture {
         let (hosts, folder) = (Hosts::for_case(1, &[])?, tempfile::tempdir().unwrap());
         std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
         for agent in ["engine-agent", "engine-core-agent"] {
-            std::fs::copy(built(agent), folder.path().join(format!("{agent}-{}", std::env::consts::ARCH))).unwrap();
+            std::fs::copy(
+                built(agent),
+                folder.path().join(format!("{agent}-{}", std::env::consts::ARCH)),
+            )
+            .unwrap();
         }
         Some(Fixture { hosts, folder })
     }
 
     /// Writes the playbook and removes all agents from the host.
     fn begin(&self, tasks: &str) {
-        std::fs::write(self.folder.path().join("site.yaml"), format!("- hosts: all\n  gather_facts: false\n  tasks:{tasks}")).unwrap();
+        std::fs::write(
+            self.folder.path().join("site.yaml"),
+            format!("- hosts: all\n  gather_facts: false\n  tasks:{tasks}"),
+        )
+        .unwrap();
         self.sh("rm -rf .cache/engine");
     }
 
     fn engine(&self, args: &[&str]) -> Run {
         let folder = self.folder.path();
-        Program::engine(args.iter().chain(&["-i", "hosts.yaml"]), folder, folder).with("ENGINE_AGENTS", folder).run()
+        Program::engine(args.iter().chain(&["-i", "hosts.yaml"]), folder, folder)
+            .with("ENGINE_AGENTS", folder)
+            .run()
     }
 
     fn sh(&self, line: &str) -> String {
@@ -42,7 +52,9 @@ impl Fixture {
     /// Lists the agents that the host has.
     fn agents(&self) -> Vec<&'static str> {
         let sizes = self.sh("stat -c %s .cache/engine/agent-*");
-        let has = |name: &&str| sizes.lines().any(|size| size == built(name).metadata().unwrap().len().to_string());
+        let has = |name: &&str| {
+            sizes.lines().any(|size| size == built(name).metadata().unwrap().len().to_string())
+        };
         ["engine-core-agent", "engine-agent"].into_iter().filter(has).collect()
     }
 
@@ -85,14 +97,25 @@ fn the_full_agent_goes_on_with_plans_and_runs_where_the_core_agent_stopped() {
     assert_eq!(desk.agents(), BOTH);
     assert!(plan.contains("b = 2") && !plan.contains("swordfish"), "{plan}");
     let files = desk.sh("ls -i .cache/engine/agent-*");
-    assert_eq!(desk.engine(&["plan", "--diff"]).expect(0).out, plan, "the full agent plans the same by itself");
+    assert_eq!(
+        desk.engine(&["plan", "--diff"]).expect(0).out,
+        plan,
+        "the full agent plans the same by itself"
+    );
     assert_eq!(desk.sh("ls -i .cache/engine/agent-*"), files, "and is not sent again");
 
     desk.begin(TASKS);
     let run = desk.engine(&["apply", "--yes", "--diff"]).expect(0);
     assert!(!format!("{}{}", run.out, run.err).contains("swordfish"), "{}", run.err);
-    assert_eq!(desk.sh("wc -l </srv/process; uniq /srv/process | wc -l; cat /srv/app/ini"), "2\n1\n[one]\na = 1\nb = 2\n");
-    assert_eq!(desk.sh("find /var/lib/engine/runs /run/engine -type f"), "", "no journal and no lock is left");
+    assert_eq!(
+        desk.sh("wc -l </srv/process; uniq /srv/process | wc -l; cat /srv/app/ini"),
+        "2\n1\n[one]\na = 1\nb = 2\n"
+    );
+    assert_eq!(
+        desk.sh("find /var/lib/engine/runs /run/engine -type f"),
+        "",
+        "no journal and no lock is left"
+    );
 
     // The ledger has each task once, and a plan still declares those from before the handover.
     let modules =
@@ -127,9 +150,15 @@ fn a_run_that_fails_before_and_after_a_handover_is_resumed() {
 #[test]
 fn tasks_may_spoil_the_folder_of_the_agent_but_a_damaged_one_is_not_started() {
     let Some(desk) = Fixture::new() else { return };
-    for spoils in ["rm -r .cache/engine", "mount -B -o ro .cache/engine .cache/engine", "mount -B -o noexec .cache/engine .cache/engine"] {
+    for spoils in [
+        "rm -r .cache/engine",
+        "mount -B -o ro .cache/engine .cache/engine",
+        "mount -B -o noexec .cache/engine .cache/engine",
+    ] {
         let job = "{ini_file: {path: /srv/ini, option: a, value: 1}, async: 60, poll: 1}";
-        desk.begin(&format!("\n    - shell: cd; {spoils}\n    - find: {{paths: /srv}}\n    - {job}"));
+        desk.begin(&format!(
+            "\n    - shell: cd; {spoils}\n    - find: {{paths: /srv}}\n    - {job}"
+        ));
         desk.engine(&["apply", "--yes"]).expect(0);
         desk.sh("umount -l .cache/engine; rm /srv/ini");
     }
@@ -150,8 +179,16 @@ fn the_lock_and_the_way_back_in_outlast_a_handover() {
     - shell: touch /srv/begun; sleep 600",
     );
     let mut apply = Command::new(built("engine"));
-    apply.args(["apply", "--yes", "-i", "hosts.yaml"]).current_dir(desk.folder.path()).stdin(Stdio::null()).stderr(Stdio::null());
-    let mut apply = apply.env("HOME", desk.folder.path()).env("ENGINE_AGENTS", desk.folder.path()).spawn().unwrap();
+    apply
+        .args(["apply", "--yes", "-i", "hosts.yaml"])
+        .current_dir(desk.folder.path())
+        .stdin(Stdio::null())
+        .stderr(Stdio::null());
+    let mut apply = apply
+        .env("HOME", desk.folder.path())
+        .env("ENGINE_AGENTS", desk.folder.path())
+        .spawn()
+        .unwrap();
     desk.wait_for("test -e /srv/begun");
     assert_eq!(desk.agents(), BOTH);
     let second = desk.engine(&["apply", "--yes", "--lock-timeout", "0"]);

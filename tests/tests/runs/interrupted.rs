@@ -118,17 +118,27 @@ const FAULTS: [&str; 6] = ["KILL", "TERM", "INT twice", "HUP", "agent killed", "
 
 fn selected_moments() -> Vec<usize> {
     let asked = std::env::var("ENGINE_MOMENTS").unwrap_or_default();
-    let seed = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap().subsec_nanos() as usize;
-    let by_chance = |count: usize| (0..count).map(|at| (seed / 1000 + at * (MOMENTS / count + 1)) % MOMENTS).collect();
+    let seed =
+        std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap().subsec_nanos()
+            as usize;
+    let by_chance = |count: usize| {
+        (0..count).map(|at| (seed / 1000 + at * (MOMENTS / count + 1)) % MOMENTS).collect()
+    };
     match asked.as_str() {
         "" => match tests::part() {
             (1, 1) => by_chance(DEFAULT_SAMPLE_SIZE),
             // Take one point from each group, at a shifting offset so that the faults vary.
-            (part, of) => (0..MOMENTS).filter(|moment| (moment + moment / of) % of == part % of).collect(),
+            (part, of) => {
+                (0..MOMENTS).filter(|moment| (moment + moment / of) % of == part % of).collect()
+            }
         },
         "all" => (0..MOMENTS).collect(),
         one if !one.contains(',') => by_chance(one.parse::<usize>().unwrap().clamp(1, MOMENTS)),
-        some => some.split(',').filter(|number| !number.is_empty()).map(|number| number.parse().unwrap()).collect(),
+        some => some
+            .split(',')
+            .filter(|number| !number.is_empty())
+            .map(|number| number.parse().unwrap())
+            .collect(),
     }
 }
 
@@ -142,7 +152,8 @@ struct Disturbed<'a> {
 impl Disturbed<'_> {
     fn new(hosts: &Hosts, index: usize) -> Disturbed<'_> {
         let folder = tempfile::tempdir().unwrap();
-        let write = |name: &str, text: &[u8]| std::fs::write(folder.path().join(name), text).unwrap();
+        let write =
+            |name: &str, text: &[u8]| std::fs::write(folder.path().join(name), text).unwrap();
         write("hosts.yaml", hosts.inventory("root").as_bytes());
         write("site.yaml", SITE.as_bytes());
         write("main.j2", b"{% for user in users %}\nuser {{ user }}\n{% endfor %}\nlisten {{ listen }}\n{{ ansible_facts.os_family }}\n");
@@ -151,14 +162,21 @@ impl Disturbed<'_> {
             std::fs::create_dir_all(folder.path().join(format!("tree/d{}", at % 5))).unwrap();
             write(&format!("tree/d{}/{at}", at % 5), format!("{at}\n").repeat(1000).as_bytes());
         }
-        let packed = Command::new("tar").args(["-czf", "tree.tgz", "tree"]).current_dir(folder.path()).status();
+        let packed = Command::new("tar")
+            .args(["-czf", "tree.tgz", "tree"])
+            .current_dir(folder.path())
+            .status();
         assert!(packed.unwrap().success());
         Disturbed { hosts, index, folder }
     }
 
     fn words(&self, more: &[&str]) -> Vec<String> {
         let node = format!("node-{}", self.index);
-        ["apply", "--yes", "-i", "hosts.yaml", "-l", &node].iter().chain(more).map(ToString::to_string).collect()
+        ["apply", "--yes", "-i", "hosts.yaml", "-l", &node]
+            .iter()
+            .chain(more)
+            .map(ToString::to_string)
+            .collect()
     }
 
     fn apply(&self, more: &[&str]) -> Run {
@@ -166,20 +184,39 @@ impl Disturbed<'_> {
     }
 
     fn state(&self) -> (String, State) {
-        (self.hosts.sh(self.index, STATUS_SCRIPT), State::of(self.hosts, self.index, &IGNORED_PATHS).lasting())
+        (
+            self.hosts.sh(self.index, STATUS_SCRIPT),
+            State::of(self.hosts, self.index, &IGNORED_PATHS).lasting(),
+        )
     }
 
     /// Starts an apply and interrupts it shortly after it has printed `moment` lines.
     fn disturb(&self, moment: usize) {
         let mut apply = Command::new(tests::program::built("engine"));
-        apply.args(self.words(&[])).current_dir(self.folder.path()).env("HOME", self.folder.path()).env("NO_COLOR", "1");
-        let mut apply = apply.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
+        apply
+            .args(self.words(&[]))
+            .current_dir(self.folder.path())
+            .env("HOME", self.folder.path())
+            .env("NO_COLOR", "1");
+        let mut apply = apply
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .stderr(Stdio::piped())
+            .spawn()
+            .unwrap();
         let mut lines = BufReader::new(apply.stderr.take().unwrap()).lines();
         let before = lines.by_ref().take(moment).map_while(Result::ok).count();
         // Keep draining stderr, or the process would block.
         let rest = std::thread::spawn(move || lines.map_while(Result::ok).count());
         std::thread::sleep(Duration::from_millis((moment * 7 % 5) as u64 * 120));
-        let send = |signal: &str| drop(Command::new("kill").args([signal, &apply.id().to_string()]).stderr(Stdio::null()).status());
+        let send = |signal: &str| {
+            drop(
+                Command::new("kill")
+                    .args([signal, &apply.id().to_string()])
+                    .stderr(Stdio::null())
+                    .status(),
+            )
+        };
         match FAULTS[moment % FAULTS.len()] {
             "INT twice" => {
                 send("-INT");
@@ -212,8 +249,14 @@ impl Disturbed<'_> {
             differs.push(format!("told:\n{}\nand not:\n{}", now.0, undisturbed.0));
         }
         let what = format!("moment {moment}, {}, {way:?}", FAULTS[moment % FAULTS.len()]);
-        eprintln!("{what}: exit {}, {} differences, {:.0} s", again.code, differs.len(), began.elapsed().as_secs_f64());
-        (again.code != 0 || !differs.is_empty()).then(|| format!("{what}: exit {}\n{}\n{}", again.code, differs.join("\n"), again.err))
+        eprintln!(
+            "{what}: exit {}, {} differences, {:.0} s",
+            again.code,
+            differs.len(),
+            began.elapsed().as_secs_f64()
+        );
+        (again.code != 0 || !differs.is_empty())
+            .then(|| format!("{what}: exit {}\n{}\n{}", again.code, differs.join("\n"), again.err))
     }
 }
 

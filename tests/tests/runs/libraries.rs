@@ -47,7 +47,8 @@ fn playbook_of_tasks(module: &str, args: &Value, told: &str) -> String {
     };
     let said = |name: &&str| format!("{name}: {{{{ {name}.changed }}}}\n");
     let there: Vec<&str> = FRUIT.into_iter().filter(|name| *name != "sour").collect();
-    let copy = json!({"copy": {"dest": told, "content": there.iter().map(said).collect::<String>()}});
+    let copy =
+        json!({"copy": {"dest": told, "content": there.iter().map(said).collect::<String>()}});
     let tasks: Vec<Value> = there.iter().map(task).chain([copy]).collect();
     json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}]).to_string()
 }
@@ -57,14 +58,24 @@ fn python_packages_are_installed_one_after_another() {
     let Some(hosts) = Hosts::for_case(2, &["python3-venv"]) else { return };
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
-    let args = json!({"executable": "/srv/pip", "extra_args": "--no-index --find-links /srv/wheels"});
+    let args =
+        json!({"executable": "/srv/pip", "extra_args": "--no-index --find-links /srv/wheels"});
     std::fs::write(folder.path().join("site.yaml"), playbook("pip", &args, "/srv/told")).unwrap();
     (0..2).for_each(|host| drop(hosts.sh(host, WHEELS)));
     let apply = || {
-        Program::engine(["apply", "--yes", "-i", "hosts.yaml", "site.yaml"], folder.path(), folder.path()).run().expect(0);
+        Program::engine(
+            ["apply", "--yes", "-i", "hosts.yaml", "site.yaml"],
+            folder.path(),
+            folder.path(),
+        )
+        .run()
+        .expect(0);
         hosts.sh(0, "cat /srv/told")
     };
-    assert_eq!(apply(), "plum: True\nskin: False\napple: True\nsour: failed\ncherry: True\npeach: True\nlime: True\n");
+    assert_eq!(
+        apply(),
+        "plum: True\nskin: False\napple: True\nsour: failed\ncherry: True\npeach: True\nlime: True\n"
+    );
     let runs: usize = hosts.sh(0, "wc -l </srv/runs").trim().parse().unwrap();
     assert_eq!(runs, 6, "runs of pip for six missing packages");
     assert_eq!(hosts.sh(0, "/srv/pip list --format=freeze | grep -c '^fruit.*==1.0'").trim(), "6");
@@ -72,10 +83,18 @@ fn python_packages_are_installed_one_after_another() {
 
     let remove = "rm /srv/runs; /srv/venv/bin/pip uninstall -q -y $(/srv/pip list --format=freeze | grep -o '^fruit[^=]*')";
     (0..2).for_each(|host| drop(hosts.sh(host, remove)));
-    std::fs::write(folder.path().join("site.yaml"), playbook_of_tasks("pip", &args, "/srv/told")).unwrap();
-    assert_eq!(apply(), "plum: True\nskin: False\napple: True\ncherry: True\npeach: True\nlime: True\n");
+    std::fs::write(folder.path().join("site.yaml"), playbook_of_tasks("pip", &args, "/srv/told"))
+        .unwrap();
+    assert_eq!(
+        apply(),
+        "plum: True\nskin: False\napple: True\ncherry: True\npeach: True\nlime: True\n"
+    );
     (0..2).for_each(|host| {
-        assert_eq!(hosts.sh(host, "wc -l </srv/runs").trim(), "5", "runs of pip for six tasks, of which one finds its package")
+        assert_eq!(
+            hosts.sh(host, "wc -l </srv/runs").trim(),
+            "5",
+            "runs of pip for six tasks, of which one finds its package"
+        )
     });
     assert!(!apply().contains("True"), "nothing changes again");
 }
@@ -88,9 +107,19 @@ fn answer(mut stream: TcpStream, folder: &Path) -> std::io::Result<()> {
         stream.read_exact(&mut byte)?;
         request.push(byte[0]);
     }
-    let path = String::from_utf8_lossy(&request).split_whitespace().nth(1).unwrap_or("/").trim_start_matches('/').to_owned();
-    let (status, body) = std::fs::read(folder.join(path)).map_or_else(|_| ("404 Not Found", b"{}".to_vec()), |body| ("200 OK", body));
-    write!(stream, "HTTP/1.1 {status}\r\nContent-Length: {}\r\nConnection: close\r\n\r\n", body.len())?;
+    let path = String::from_utf8_lossy(&request)
+        .split_whitespace()
+        .nth(1)
+        .unwrap_or("/")
+        .trim_start_matches('/')
+        .to_owned();
+    let (status, body) = std::fs::read(folder.join(path))
+        .map_or_else(|_| ("404 Not Found", b"{}".to_vec()), |body| ("200 OK", body));
+    write!(
+        stream,
+        "HTTP/1.1 {status}\r\nContent-Length: {}\r\nConnection: close\r\n\r\n",
+        body.len()
+    )?;
     stream.write_all(&body)
 }
 
@@ -103,10 +132,15 @@ fn registry(folder: &Path, names: &[&str]) -> String {
         let own = json!({"name": name, "version": "1.0.0"});
         std::fs::create_dir_all(folder.join("package")).unwrap();
         std::fs::write(folder.join("package/package.json"), own.to_string()).unwrap();
-        let packed = Command::new("tar").args(["-czf", &format!("{name}.tgz"), "package"]).current_dir(folder).status().unwrap();
+        let packed = Command::new("tar")
+            .args(["-czf", &format!("{name}.tgz"), "package"])
+            .current_dir(folder)
+            .status()
+            .unwrap();
         assert!(packed.success());
         let version = json!({"name": name, "version": "1.0.0", "dist": {"tarball": format!("{address}/{name}.tgz")}});
-        let all = json!({"name": name, "dist-tags": {"latest": "1.0.0"}, "versions": {"1.0.0": version}});
+        let all =
+            json!({"name": name, "dist-tags": {"latest": "1.0.0"}, "versions": {"1.0.0": version}});
         std::fs::write(folder.join(&name), all.to_string()).unwrap();
     }
     let folder = folder.to_owned();
@@ -131,23 +165,45 @@ fn node_libraries_are_installed_one_after_another() {
     let served = folder.path().join("served");
     std::fs::create_dir(&served).unwrap();
     let registry = registry(&served, &["plum", "skin", "apple", "cherry", "peach", "lime"]);
-    std::fs::write(path("npm"), format!("#!/bin/sh\n[ \"$1\" != install ] || echo >>{}\nexec npm \"$@\"\n", path("runs"))).unwrap();
+    std::fs::write(
+        path("npm"),
+        format!("#!/bin/sh\n[ \"$1\" != install ] || echo >>{}\nexec npm \"$@\"\n", path("runs")),
+    )
+    .unwrap();
     assert!(Command::new("chmod").args(["755", &path("npm")]).status().unwrap().success());
     let args = json!({"path": path("app"), "registry": registry, "executable": path("npm")});
     std::fs::write(path("site.yaml"), playbook("npm", &args, &path("told"))).unwrap();
     let apply = || {
-        Program::engine(["apply", "--yes", "-i", "localhost,", "-c", "local", "site.yaml"], folder.path(), folder.path()).run().expect(0);
+        Program::engine(
+            ["apply", "--yes", "-i", "localhost,", "-c", "local", "site.yaml"],
+            folder.path(),
+            folder.path(),
+        )
+        .run()
+        .expect(0);
         std::fs::read_to_string(path("told")).unwrap()
     };
-    assert_eq!(apply(), "plum: True\nskin: True\napple: True\nsour: failed\ncherry: True\npeach: True\nlime: True\n");
+    assert_eq!(
+        apply(),
+        "plum: True\nskin: True\napple: True\nsour: failed\ncherry: True\npeach: True\nlime: True\n"
+    );
     let runs = std::fs::read(path("runs")).unwrap().len();
     assert_eq!(runs, 7, "runs of npm for seven libraries");
-    assert_eq!(std::fs::read_dir(path("app/node_modules")).unwrap().filter(|entry| entry.as_ref().unwrap().path().is_dir()).count(), 6);
+    assert_eq!(
+        std::fs::read_dir(path("app/node_modules"))
+            .unwrap()
+            .filter(|entry| entry.as_ref().unwrap().path().is_dir())
+            .count(),
+        6
+    );
     assert!(!apply().contains("True"), "nothing changes again");
 
     std::fs::remove_dir_all(path("app")).unwrap();
     std::fs::remove_file(path("runs")).unwrap();
     std::fs::write(path("site.yaml"), playbook_of_tasks("npm", &args, &path("told"))).unwrap();
-    assert_eq!(apply(), "plum: True\nskin: True\napple: True\ncherry: True\npeach: True\nlime: True\n");
+    assert_eq!(
+        apply(),
+        "plum: True\nskin: True\napple: True\ncherry: True\npeach: True\nlime: True\n"
+    );
     assert_eq!(std::fs::read(path("runs")).unwrap().len(), 6, "runs of npm for six tasks");
 }

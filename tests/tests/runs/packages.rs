@@ -28,8 +28,10 @@ apt-get -qq -o Dir::Etc::sourcelist=sources.list.d/own.list -o Dir::Etc::sourcep
 
 /// The order matters: first a package with dependencies, then one of those dependencies, and the
 /// failing package among the rest.
-const FRUIT: [&str; 14] =
-    ["plum", "skin", "apple", "pear", "quince", "sour", "cherry", "peach", "lemon", "lime", "orange", "stone", "fig", "grape"];
+const FRUIT: [&str; 14] = [
+    "plum", "skin", "apple", "pear", "quince", "sour", "cherry", "peach", "lemon", "lime",
+    "orange", "stone", "fig", "grape",
+];
 
 /// Installs all packages, in a loop or with one task each. `singly` disables pipelining, so that
 /// apt is asked about one package at a time.
@@ -42,8 +44,12 @@ fn playbook(looped: bool, singly: bool) -> String {
         }
         task
     };
-    let mut tasks: Vec<Value> = FRUIT.iter().enumerate().map(|(number, name)| task(name, number)).collect();
-    let mut said = format!("[{}]", (0..FRUIT.len()).map(|number| format!("result{number}")).collect::<Vec<_>>().join(", "));
+    let mut tasks: Vec<Value> =
+        FRUIT.iter().enumerate().map(|(number, name)| task(name, number)).collect();
+    let mut said = format!(
+        "[{}]",
+        (0..FRUIT.len()).map(|number| format!("result{number}")).collect::<Vec<_>>().join(", ")
+    );
     if looped {
         let mut task = task("{{ item }}", 0);
         task["loop"] = json!(FRUIT);
@@ -51,11 +57,16 @@ fn playbook(looped: bool, singly: bool) -> String {
     }
     // Omit `changed` for failed tasks. That lookup has a short timeout, so its result depends on
     // the host's load.
-    let told = format!("{{% for one in {said} %}}{{{{ 'failed' if one.failed | default(false) else one.changed }}}}\n{{% endfor %}}");
+    let told = format!(
+        "{{% for one in {said} %}}{{{{ 'failed' if one.failed | default(false) else one.changed }}}}\n{{% endfor %}}"
+    );
     tasks.push(json!({"copy": {"dest": "/srv/told", "content": told}}));
     let handler = |name: &str| json!({"name": format!("after {name}"), "command": format!("touch /srv/handled-{name}")});
     let handlers: Vec<Value> = FRUIT.iter().map(|name| handler(name)).collect();
-    format!("{:#}", json!([{"hosts": "all", "gather_facts": false, "tasks": tasks, "handlers": handlers}]))
+    format!(
+        "{:#}",
+        json!([{"hosts": "all", "gather_facts": false, "tasks": tasks, "handlers": handlers}])
+    )
 }
 
 #[test]
@@ -64,17 +75,29 @@ fn package_tasks_that_are_sent_ahead_run_one_after_another() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     let mut left = Vec::new();
-    for (host, (looped, singly)) in [(true, false), (true, true), (false, false), (false, true)].into_iter().enumerate() {
+    for (host, (looped, singly)) in
+        [(true, false), (true, true), (false, false), (false, true)].into_iter().enumerate()
+    {
         hosts.forget_debian(host);
         hosts.sh(host, REPOSITORY);
         std::fs::write(folder.path().join("site.yaml"), playbook(looped, singly)).unwrap();
         let apply = || {
             let limit = format!("node-{host}");
-            Program::engine(["apply", "--yes", "-i", "hosts.yaml", "site.yaml", "--limit", &limit], folder.path(), folder.path()).run()
+            Program::engine(
+                ["apply", "--yes", "-i", "hosts.yaml", "site.yaml", "--limit", &limit],
+                folder.path(),
+                folder.path(),
+            )
+            .run()
         };
         let first = apply().expect(0);
-        assert!(first.err.contains("too sour"), "the task that it belongs to tells why:\n{}", first.err);
-        let runs: usize = hosts.sh(host, "grep -c Start-Date /var/log/apt/history.log").trim().parse().unwrap();
+        assert!(
+            first.err.contains("too sour"),
+            "the task that it belongs to tells why:\n{}",
+            first.err
+        );
+        let runs: usize =
+            hosts.sh(host, "grep -c Start-Date /var/log/apt/history.log").trim().parse().unwrap();
         let told = hosts.sh(host, "cat /srv/told");
         let state = hosts.sh(host, "dpkg -l 'fruit-*'; apt-mark showmanual; ls /srv");
         apply().expect(0);
@@ -85,7 +108,11 @@ fn package_tasks_that_are_sent_ahead_run_one_after_another() {
     let [together, alone, tasks_together, tasks_alone] = &left[..] else { panic!("four hosts") };
     assert_eq!(together.0, alone.0, "by a loop");
     assert_eq!(tasks_together.0, tasks_alone.0, "by tasks");
-    assert_eq!(together.0[0].lines().filter(|line| *line == "True").count(), FRUIT.len() - 1, "{left:?}");
+    assert_eq!(
+        together.0[0].lines().filter(|line| *line == "True").count(),
+        FRUIT.len() - 1,
+        "{left:?}"
+    );
     assert_eq!((together.1, tasks_together.1), (alone.1, tasks_alone.1), "transactions");
 }
 
@@ -121,28 +148,45 @@ fn a_plan_resolves_upgrades_removals_and_unknown_packages_together() {
     let Some(hosts) = Hosts::for_case(2, &[]) else { return };
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
-    let names = ["x-old", "x-part", "x-new", "x-a", "x-watch", "x-b", "x-c", "x-sundial", "x-d", "x-none"];
+    let names =
+        ["x-old", "x-part", "x-new", "x-a", "x-watch", "x-b", "x-c", "x-sundial", "x-d", "x-none"];
     let [together, alone] = [false, true].map(|singly| {
         let (host, limit) = (usize::from(singly), format!("node-{}", usize::from(singly)));
         hosts.forget_debian(host);
         hosts.sh(host, OUTDATED_PACKAGES);
         count_runs(&hosts, host, "apt-get");
         let engine = |words: &[&str], names: &[&str]| {
-            std::fs::write(folder.path().join("site.yaml"), tasks_for("apt", names, singly)).unwrap();
+            std::fs::write(folder.path().join("site.yaml"), tasks_for("apt", names, singly))
+                .unwrap();
             let words = words.iter().copied().chain(["-i", "hosts.yaml", "--limit", &limit]);
             Program::engine(words, folder.path(), folder.path()).run().expect(0).out
         };
-        let plan = packages_by_task(&engine(&["plan", "--format", "json"], &[&names[..7], &names[8..]].concat()), &limit);
+        let plan = packages_by_task(
+            &engine(&["plan", "--format", "json"], &[&names[..7], &names[8..]].concat()),
+            &limit,
+        );
         let simulations = runs(&hosts, host, "--simulate|--print-uris");
         engine(&["apply", "--yes"], &names);
         let state = hosts.sh(host, "cat /srv/told; dpkg-query -W 'x-*'; apt-mark showmanual");
-        let transactions = hosts.sh(host, "grep -c Start-Date /var/log/apt/history.log").trim().parse::<usize>().unwrap();
+        let transactions = hosts
+            .sh(host, "grep -c Start-Date /var/log/apt/history.log")
+            .trim()
+            .parse::<usize>()
+            .unwrap();
         ((plan, state), [simulations, runs(&hosts, host, "--simulate|--print-uris"), transactions])
     });
     assert_eq!(together.0, alone.0);
-    assert_eq!(together.0.0[2..5], ["x-lib x-lib-dev x-lib-doc x-new x-plugin", "x-a", "x-clock x-clock-face x-watch"]);
-    // The apply simulates only `x-none`: to explain its failure, and to record for `drift` that it was left missing.
-    assert_eq!((together.1, alone.1), ([2, 2, 8], [8, 2, 8]), "simulations of the plan, those of the apply, and transactions");
+    assert_eq!(
+        together.0.0[2..5],
+        ["x-lib x-lib-dev x-lib-doc x-new x-plugin", "x-a", "x-clock x-clock-face x-watch"]
+    );
+    // The apply simulates only `x-none`: to explain its failure, and to record for `drift` that it
+    // was left missing.
+    assert_eq!(
+        (together.1, alone.1),
+        ([2, 2, 8], [8, 2, 8]),
+        "simulations of the plan, those of the apply, and transactions"
+    );
 }
 
 #[test]
@@ -152,11 +196,15 @@ fn a_saved_plan_installs_what_was_reviewed_and_nothing_else() {
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     hosts.forget_debian(0);
     hosts.sh(0, OUTDATED_PACKAGES);
-    let engine = |words: &[&str]| Program::engine(words.iter().copied(), folder.path(), folder.path()).run();
+    let engine =
+        |words: &[&str]| Program::engine(words.iter().copied(), folder.path(), folder.path()).run();
     let each = |names: &[&str]| json!({"apt": {"name": "{{ item }}"}, "loop": names});
     let save = |tasks: Value| {
-        std::fs::write(folder.path().join("site.yaml"), json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}]).to_string())
-            .unwrap();
+        std::fs::write(
+            folder.path().join("site.yaml"),
+            json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}]).to_string(),
+        )
+        .unwrap();
         engine(&["plan", "-i", "hosts.yaml", "--out", "plan.json"]).expect(0);
     };
     // One item names a dependency of an earlier item, and one task removes what an earlier task
@@ -164,16 +212,27 @@ fn a_saved_plan_installs_what_was_reviewed_and_nothing_else() {
     let removes = json!({"apt": {"name": "x-b", "state": "absent"}});
     save(json!([each(&["x-a", "x-new", "x-b", "x-watch"]), each(&["x-old", "x-part"]), removes]));
     engine(&["apply", "plan.json"]).expect(0);
-    assert_eq!(hosts.sh(0, "grep -c Start-Date /var/log/apt/history.log").trim(), "6", "five installations and the removal");
+    assert_eq!(
+        hosts.sh(0, "grep -c Start-Date /var/log/apt/history.log").trim(),
+        "6",
+        "five installations and the removal"
+    );
 
     // The first task changes the last item's dependencies, which no plan can predict.
     let needs_more = "s/^Package: x-e$/&\\nDepends: x-f/";
     let spoil = json!({"command": {"argv": ["sed", "-i", needs_more, "/srv/repository/Packages"]}});
     save(json!([spoil, each(&["x-c", "x-d", "x-e"])]));
-    hosts.sh(0, r#"echo 'DPkg::Pre-Install-Pkgs { "cat >>/run/offered"; };' >/etc/apt/apt.conf.d/99own"#);
+    hosts.sh(
+        0,
+        r#"echo 'DPkg::Pre-Install-Pkgs { "cat >>/run/offered"; };' >/etc/apt/apt.conf.d/99own"#,
+    );
     let refused = engine(&["apply", "plan.json"]).expect(5);
     assert!(refused.err.contains("package x-f: expected no change"), "{}", refused.err);
-    assert_eq!(hosts.sh(0, "xargs -n1 basename </run/offered").trim(), "x-c_1_all.deb\nx-d_1_all.deb", "no hook has seen more");
+    assert_eq!(
+        hosts.sh(0, "xargs -n1 basename </run/offered").trim(),
+        "x-c_1_all.deb\nx-d_1_all.deb",
+        "no hook has seen more"
+    );
 }
 
 /// `base` installs a pin that holds `tool` at version 1.
@@ -191,10 +250,13 @@ fn a_pin_that_one_task_installs_applies_to_the_next() {
     let Some(hosts) = Hosts::for_case(1, &[]) else { return };
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
-    std::fs::write(folder.path().join("site.yaml"), tasks_for("apt", &["x-base", "x-tool"], false)).unwrap();
+    std::fs::write(folder.path().join("site.yaml"), tasks_for("apt", &["x-base", "x-tool"], false))
+        .unwrap();
     hosts.forget_debian(0);
     hosts.sh(0, PINNED);
-    Program::engine(["apply", "--yes", "-i", "hosts.yaml"], folder.path(), folder.path()).run().expect(0);
+    Program::engine(["apply", "--yes", "-i", "hosts.yaml"], folder.path(), folder.path())
+        .run()
+        .expect(0);
     assert_eq!(hosts.sh(0, "dpkg-query -W x-tool").trim(), "x-tool\t1");
 }
 
@@ -207,7 +269,10 @@ fn apt_installs_whatever_becomes_of_its_hook() {
     hosts.sh(0, OUTDATED_PACKAGES);
     let apply = |names: &[&str]| {
         std::fs::write(folder.path().join("site.yaml"), tasks_for("apt", names, false)).unwrap();
-        let applied = Program::engine(["apply", "--yes", "-i", "hosts.yaml"], folder.path(), folder.path()).run().expect(0);
+        let applied =
+            Program::engine(["apply", "--yes", "-i", "hosts.yaml"], folder.path(), folder.path())
+                .run()
+                .expect(0);
         (hosts.sh(0, "cat /srv/told"), applied.err)
     };
     // The host's own hook reads its standard input to the end.
@@ -219,7 +284,10 @@ fn apt_installs_whatever_becomes_of_its_hook() {
     let closes = r#"#!/bin/bash\nfor file in {100..120}; do exec {file}>&-; done\nexec /usr/bin/apt-get "$@"\n"#;
     hosts.sh(0, &format!("printf '{closes}' >/usr/local/sbin/apt-get; chmod 755 /usr/local/sbin/apt-get; : >/var/log/apt/history.log"));
     assert_eq!(apply(&["x-d", "x-e"]).0.trim(), "x-d True\nx-e True");
-    assert_eq!(hosts.sh(0, "grep Commandline /var/log/apt/history.log | grep -vc engine_hook").trim(), "2");
+    assert_eq!(
+        hosts.sh(0, "grep Commandline /var/log/apt/history.log | grep -vc engine_hook").trim(),
+        "2"
+    );
 }
 
 /// An unnamed repository, whose package could install files anywhere.
@@ -238,14 +306,28 @@ fn a_host_that_has_a_package_tells_what_it_will_bring_to_a_new_one() {
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     (0..2).for_each(|host| drop(hosts.sh(host, UNNAMED_REPOSITORY)));
     let copy = |dest: &str| json!({"copy": {"dest": dest, "content": "2\n"}});
-    let tasks = json!([{"apt": {"name": "tool"}}, copy("/etc/elsewhere/settings"), copy("/srv/own")]);
-    std::fs::write(folder.path().join("site.yaml"), json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}]).to_string()).unwrap();
+    let tasks =
+        json!([{"apt": {"name": "tool"}}, copy("/etc/elsewhere/settings"), copy("/srv/own")]);
+    std::fs::write(
+        folder.path().join("site.yaml"),
+        json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}]).to_string(),
+    )
+    .unwrap();
     let may_come = || {
-        let plan = Program::engine(["plan", "-i", "hosts.yaml", "site.yaml", "--format", "json"], folder.path(), folder.path()).run();
+        let plan = Program::engine(
+            ["plan", "-i", "hosts.yaml", "site.yaml", "--format", "json"],
+            folder.path(),
+            folder.path(),
+        )
+        .run();
         let plan: Value = serde_json::from_str(&plan.expect(0).out).unwrap();
         let tasks = plan["plays"][0]["tasks"].as_array().unwrap().clone();
-        let new = tasks.iter().flat_map(|task| task["hosts"]["node-1"]["changes"].as_array().cloned().unwrap_or_default());
-        new.filter(|change| change["brought_by"] == "the package tool").map(|change| change["name"].clone()).collect::<Vec<_>>()
+        let new = tasks.iter().flat_map(|task| {
+            task["hosts"]["node-1"]["changes"].as_array().cloned().unwrap_or_default()
+        });
+        new.filter(|change| change["brought_by"] == "the package tool")
+            .map(|change| change["name"].clone())
+            .collect::<Vec<_>>()
     };
     assert_eq!(may_come(), ["/etc/elsewhere/settings", "/srv/own"], "nobody knows the package");
     hosts.sh(0, "apt-get -qq -y install tool >/dev/null");
@@ -279,7 +361,9 @@ fn dnf_tasks_that_are_sent_ahead_run_one_after_another() {
         };
         let names = ["web", "lib", "shop", "nowhere", "blog", "mail"];
         let mut tasks: Vec<Value> = names.iter().map(|name| task(name)).collect();
-        let told = names.map(|name| format!("{name}: {{{{ {name}.changed }}}} {{{{ {name}.results }}}}\n")).concat();
+        let told = names
+            .map(|name| format!("{name}: {{{{ {name}.changed }}}} {{{{ {name}.results }}}}\n"))
+            .concat();
         tasks.push(json!({"copy": {"dest": "/srv/told", "content": told}}));
         json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}]).to_string()
     };
@@ -295,7 +379,10 @@ fn dnf_tasks_that_are_sent_ahead_run_one_after_another() {
     });
     assert_eq!(seen[0], seen[1]);
     let together = &seen[0].0;
-    assert!(together.contains("web: True ['Installed: lib-1-1.noarch', 'Installed: web-1-1.noarch']") && together.contains("lib: False"));
+    assert!(
+        together.contains("web: True ['Installed: lib-1-1.noarch', 'Installed: web-1-1.noarch']")
+            && together.contains("lib: False")
+    );
 }
 
 /// More RPM packages: one has a weak dependency, one requires another package's file, and one is
@@ -310,13 +397,18 @@ createrepo_c -q /srv/rpms; dnf -q makecache"#;
 
 /// Wraps a program so that it logs each invocation; [`runs`] counts them.
 fn count_runs(hosts: &Hosts, host: usize, program: &str) {
-    let wrapper = format!("#!/bin/sh\nprintf \"%s\\n\" \"$*\" >>/run/runs\nexec /usr/bin/{program} \"$@\"");
+    let wrapper =
+        format!("#!/bin/sh\nprintf \"%s\\n\" \"$*\" >>/run/runs\nexec /usr/bin/{program} \"$@\"");
     hosts.sh(host, &format!("echo '{wrapper}' >/usr/local/sbin/{program}; chmod 755 /usr/local/sbin/{program}; : >/run/runs"));
 }
 
 /// Counts the invocations that match `pattern` since the last count.
 fn runs(hosts: &Hosts, host: usize, pattern: &str) -> usize {
-    hosts.sh(host, &format!("grep -cE -- '{pattern}' /run/runs; : >/run/runs")).trim().parse().unwrap()
+    hosts
+        .sh(host, &format!("grep -cE -- '{pattern}' /run/runs; : >/run/runs"))
+        .trim()
+        .parse()
+        .unwrap()
 }
 
 /// Builds a playbook with one task per package and a final task that records their results.
@@ -330,7 +422,11 @@ fn tasks_for(module: &str, names: &[&str], singly: bool) -> String {
         task
     };
     let mut tasks: Vec<Value> = names.iter().enumerate().map(task).collect();
-    let told = |(number, name)| format!("{name} {{{{ 'failed' if result{number} is failed else result{number}.changed }}}}\n");
+    let told = |(number, name)| {
+        format!(
+            "{name} {{{{ 'failed' if result{number} is failed else result{number}.changed }}}}\n"
+        )
+    };
     tasks.push(json!({"copy": {"dest": "/srv/told", "content": names.iter().enumerate().map(told).collect::<String>()}}));
     json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}]).to_string()
 }
@@ -344,17 +440,30 @@ fn a_plan_asks_dnf_for_all_packages_at_once_and_tells_each_task_its_own() {
     count_runs(&hosts, 0, "dnf");
     let plan = |names: &[&str], singly: bool| {
         std::fs::write(folder.path().join("site.yaml"), tasks_for("dnf", names, singly)).unwrap();
-        let plan = Program::engine(["plan", "-i", "hosts.yaml", "--format", "json"], folder.path(), folder.path()).run().expect(0);
+        let plan = Program::engine(
+            ["plan", "-i", "hosts.yaml", "--format", "json"],
+            folder.path(),
+            folder.path(),
+        )
+        .run()
+        .expect(0);
         (packages_by_task(&plan.out, "node-0"), runs(&hosts, 0, "."))
     };
     let tools = ["tool1", "tool2", "tool3", "tool4", "tool5", "tool6"];
-    let names = [&["news", "chat", "site", "wiki", "runner", "shop", "blog", "mail", "nowhere"][..], &tools].concat();
+    let names = [
+        &["news", "chat", "site", "wiki", "runner", "shop", "blog", "mail", "nowhere"][..],
+        &tools,
+    ]
+    .concat();
     let ((together, few), (alone, many)) = (plan(&names, false), plan(&names, true));
     assert_eq!(together, alone);
     assert_eq!(together[..4], ["lib news web", "chat", "runner site", "docs wiki"]);
     assert!(few * 3 < many * 2, "{few} runs of dnf in place of {many}");
     assert_eq!(plan(&tools, false).1, 2, "one for what comes, one for what that needs");
-    assert_eq!(plan(&["tool1", "game", "tool2"], false).0[..3], ["lib tool1", "game game-levels", "tool2"]);
+    assert_eq!(
+        plan(&["tool1", "game", "tool2"], false).0[..3],
+        ["lib tool1", "game game-levels", "tool2"]
+    );
 }
 
 /// Adds the packages of [`RPMS`] as a zypper repository. zypper expects the RPM database at SUSE's
@@ -372,7 +481,12 @@ printf '[options]\nArchitecture = auto\nSigLevel = Never\n[own]\nServer = file:/
 
 /// Installs the same packages on two hosts, with and without pipelining, and asserts that task
 /// results and host state match.
-fn install_ahead_and_singly(manager: &str, packages: &[&str], setup: &str, (installs, listing): (&str, &str)) {
+fn install_ahead_and_singly(
+    manager: &str,
+    packages: &[&str],
+    setup: &str,
+    (installs, listing): (&str, &str),
+) {
     let Some(hosts) = Hosts::for_case(2, packages) else { return };
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
@@ -381,25 +495,46 @@ fn install_ahead_and_singly(manager: &str, packages: &[&str], setup: &str, (inst
         hosts.sh(host, setup);
         count_runs(&hosts, host, manager);
         [&["web", "lib", "shop"][..], &["blog", "nowhere", "mail", "web"]].map(|names| {
-            std::fs::write(folder.path().join("site.yaml"), tasks_for(manager, names, singly)).unwrap();
+            std::fs::write(folder.path().join("site.yaml"), tasks_for(manager, names, singly))
+                .unwrap();
             let limit = format!("node-{host}");
-            Program::engine(["apply", "--yes", "-i", "hosts.yaml", "--limit", &limit], folder.path(), folder.path()).run().expect(0);
+            Program::engine(
+                ["apply", "--yes", "-i", "hosts.yaml", "--limit", &limit],
+                folder.path(),
+                folder.path(),
+            )
+            .run()
+            .expect(0);
             (runs(&hosts, host, installs), hosts.sh(host, &format!("cat /srv/told; {listing}")))
         })
     });
     assert_eq!([&together[0].1, &together[1].1], [&alone[0].1, &alone[1].1]);
     assert!(alone[0].1.starts_with("web True\nlib False\nshop True\n"), "{}", alone[0].1);
-    assert!(alone[1].1.starts_with("blog True\nnowhere failed\nmail False\nweb False\n"), "{}", alone[1].1);
+    assert!(
+        alone[1].1.starts_with("blog True\nnowhere failed\nmail False\nweb False\n"),
+        "{}",
+        alone[1].1
+    );
     assert_eq!((together[0].0, alone[0].0), (2, 2), "transactions");
 }
 
 #[test]
 fn zypper_tasks_that_are_sent_ahead_run_one_after_another() {
-    install_ahead_and_singly("zypper", &RPM, &format!("{RPMS}{FOR_ZYPPER}"), (" install ", "rpm -qa | sort"));
+    install_ahead_and_singly(
+        "zypper",
+        &RPM,
+        &format!("{RPMS}{FOR_ZYPPER}"),
+        (" install ", "rpm -qa | sort"),
+    );
 }
 
 #[test]
 fn pacman_tasks_that_are_sent_ahead_run_one_after_another() {
     let listing = "pacman -Q; echo for their own sake; pacman -Qe";
-    install_ahead_and_singly("pacman", &["pacman-package-manager", "makepkg", "libarchive-tools"], FOR_PACMAN, (" -S --needed", listing));
+    install_ahead_and_singly(
+        "pacman",
+        &["pacman-package-manager", "makepkg", "libarchive-tools"],
+        FOR_PACMAN,
+        (" -S --needed", listing),
+    );
 }

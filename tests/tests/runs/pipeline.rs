@@ -54,9 +54,19 @@ struct Team<'h> {
 impl Team<'_> {
     fn new(hosts: &Hosts) -> Team<'_> {
         let names = ["web-1", "web-2", "db-1"];
-        let mut team = Team { hosts, folder: tempfile::tempdir().unwrap(), files: BTreeMap::new(), names, sites_of_db: "[c, a]", jobs: 0 };
+        let mut team = Team {
+            hosts,
+            folder: tempfile::tempdir().unwrap(),
+            files: BTreeMap::new(),
+            names,
+            sites_of_db: "[c, a]",
+            jobs: 0,
+        };
         team.commit("site.yaml", SITE);
-        team.commit("one.yaml", "- name: Site\n  copy: {dest: \"/srv/site-{{ site }}\", content: \"{{ site }}\\n\"}\n");
+        team.commit(
+            "one.yaml",
+            "- name: Site\n  copy: {dest: \"/srv/site-{{ site }}\", content: \"{{ site }}\\n\"}\n",
+        );
         team.commit("group_vars/all.yaml", "motd: hello\nport: 80\n");
         team.name_hosts(names);
         team
@@ -73,8 +83,13 @@ impl Team<'_> {
 
     fn name_hosts(&mut self, names: [&'static str; 3]) {
         let mut text = self.hosts.inventory("root");
-        for (index, (name, sites)) in names.iter().zip(["[a, b, c]", "[b, c, d]", self.sites_of_db]).enumerate() {
-            text = text.replace(&format!("    node-{index}:\n"), &format!("    {name}:\n      sites: {sites}\n"));
+        for (index, (name, sites)) in
+            names.iter().zip(["[a, b, c]", "[b, c, d]", self.sites_of_db]).enumerate()
+        {
+            text = text.replace(
+                &format!("    node-{index}:\n"),
+                &format!("    {name}:\n      sites: {sites}\n"),
+            );
         }
         self.names = names;
         self.commit("hosts.yaml", text);
@@ -83,7 +98,11 @@ impl Team<'_> {
     /// Creates a fresh clone at a new path for the next job.
     fn clone(&mut self) -> PathBuf {
         self.jobs += 1;
-        let folder = self.folder.path().join(format!("builds/{}/{}", self.jobs, ["src", "shop", "checkout"][self.jobs % 3]));
+        let folder = self.folder.path().join(format!(
+            "builds/{}/{}",
+            self.jobs,
+            ["src", "shop", "checkout"][self.jobs % 3]
+        ));
         for (file, text) in &self.files {
             let path = folder.join(file);
             std::fs::create_dir_all(path.parent().unwrap()).unwrap();
@@ -92,9 +111,15 @@ impl Team<'_> {
                 std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o755)).unwrap();
             }
         }
-        let remote = ["https://ci:token@git.example.org/team/shop.git", "git@git.example.org:team/shop.git"][self.jobs % 2];
+        let remote =
+            ["https://ci:token@git.example.org/team/shop.git", "git@git.example.org:team/shop.git"]
+                [self.jobs % 2];
         std::fs::create_dir_all(folder.join(".git")).unwrap();
-        std::fs::write(folder.join(".git/config"), format!("[remote \"origin\"]\n\turl = {remote}\n")).unwrap();
+        std::fs::write(
+            folder.join(".git/config"),
+            format!("[remote \"origin\"]\n\turl = {remote}\n"),
+        )
+        .unwrap();
         folder
     }
 
@@ -108,10 +133,14 @@ impl Team<'_> {
     /// Runs the pipeline's plan job, with absolute paths as CI scripts often use.
     fn plan(&mut self, args: &[&str]) -> Run {
         let clone = self.clone();
-        let [inventory, playbook] = ["hosts.yaml", "site.yaml"].map(|name| clone.join(name).display().to_string());
-        let all = [&["plan", "-i", &inventory, &playbook, "--out", "plan.json", "--timeout", "4"], args].concat();
+        let [inventory, playbook] =
+            ["hosts.yaml", "site.yaml"].map(|name| clone.join(name).display().to_string());
+        let all =
+            [&["plan", "-i", &inventory, &playbook, "--out", "plan.json", "--timeout", "4"], args]
+                .concat();
         let run = self.engine(&clone, &all);
-        std::fs::copy(clone.join("plan.json"), self.folder.path().join("artifact")).unwrap_or_default();
+        std::fs::copy(clone.join("plan.json"), self.folder.path().join("artifact"))
+            .unwrap_or_default();
         run
     }
 
@@ -155,7 +184,12 @@ fn assert_output_contains(run: &Run, words: &[&str]) {
 
 #[track_caller]
 fn assert_output_lacks(run: &Run, words: &str) {
-    assert!(!run.out.contains(words) && !run.err.contains(words), "`{words}` is said:\n{}{}", run.out, run.err);
+    assert!(
+        !run.out.contains(words) && !run.err.contains(words),
+        "`{words}` is said:\n{}{}",
+        run.out,
+        run.err
+    );
 }
 
 #[test]
@@ -165,13 +199,19 @@ fn seventeen_days_of_a_small_team() {
 
     // Day 1: everything is new.
     team.day(&["+ file /srv/motd", "+ file /srv/site-d", "Plan: 3 hosts, 17 to create, 3 to run."]);
-    assert_eq!(team.on_each("ls /srv | tr '\\n' ' '")[1], "motd page reloaded settings site-b site-c site-d ");
+    assert_eq!(
+        team.on_each("ls /srv | tr '\\n' ' '")[1],
+        "motd page reloaded settings site-b site-c site-d "
+    );
 
     // Day 2: someone clicks "Re-run job".
     team.add("    - {name: Pay the bills, shell: echo paid >>/srv/payments}\n");
     assert_output_contains(&team.plan(&[]).expect(0), &["3 to run"]);
     team.apply(&[]).expect(0);
-    assert_output_contains(&team.apply(&[]).expect(0), &["Nothing to do: the plan `plan.json` was applied on ", " by user-"]);
+    assert_output_contains(
+        &team.apply(&[]).expect(0),
+        &["Nothing to do: the plan `plan.json` was applied on ", " by user-"],
+    );
     assert_eq!(team.on_each("cat /srv/payments"), ["paid\n"; 3]);
 
     // Day 3: one host gets another site. The hosts' site lists differ.
@@ -185,8 +225,14 @@ fn seventeen_days_of_a_small_team() {
     team.plan(&[]).expect(0);
     hosts.sh(0, "echo 'back up before Friday' >>/srv/motd");
     let refused = team.apply(&[]).expect(5);
-    assert_output_contains(&refused, &["web-1 is not as the plan saw it", "+back up before Friday", "file /srv/motd"]);
-    assert_eq!(team.on_each("tail -n 1 /srv/motd /srv/page | grep -c 'second line'; true"), ["0\n", "2\n", "2\n"]);
+    assert_output_contains(
+        &refused,
+        &["web-1 is not as the plan saw it", "+back up before Friday", "file /srv/motd"],
+    );
+    assert_eq!(
+        team.on_each("tail -n 1 /srv/motd /srv/page | grep -c 'second line'; true"),
+        ["0\n", "2\n", "2\n"]
+    );
     team.day(&["-back up before Friday"]);
 
     // Day 5: a server is down during the plan.
@@ -194,7 +240,10 @@ fn seventeen_days_of_a_small_team() {
     hosts.unplug(2).unwrap();
     assert_output_contains(&team.plan(&[]).expect(4), &["1 unreachable"]);
     hosts.plug(2).unwrap();
-    assert_output_contains(&team.apply(&[]).expect(5), &["db-1 could not be reached when the plan was made; nothing is changed there"]);
+    assert_output_contains(
+        &team.apply(&[]).expect(5),
+        &["db-1 could not be reached when the plan was made; nothing is changed there"],
+    );
     assert_eq!(team.on_each("tail -n 1 /srv/reloaded"), ["81\n", "81\n", "80\n"]);
     team.day(&["+port: 81"]);
 
@@ -218,9 +267,16 @@ fn seventeen_days_of_a_small_team() {
     let reverted = team.plan(&[]).expect(0);
     assert_output_contains(
         &reverted,
-        &["no changes.", "3 resources on 3 hosts are no longer declared and stay: file /srv/job", "`engine plan --prune`"],
+        &[
+            "no changes.",
+            "3 resources on 3 hosts are no longer declared and stay: file /srv/job",
+            "`engine plan --prune`",
+        ],
     );
-    assert_output_contains(&team.plan(&["--prune"]).expect(0), &["no longer declared:", "- file /srv/job", "3 to remove"]);
+    assert_output_contains(
+        &team.plan(&["--prune"]).expect(0),
+        &["no longer declared:", "- file /srv/job", "3 to remove"],
+    );
     team.apply(&[]).expect(0);
     assert_eq!(team.on_each("ls /srv/job 2>/dev/null; true"), [""; 3]);
 
@@ -228,17 +284,28 @@ fn seventeen_days_of_a_small_team() {
     team.add("    - {name: Pages, copy: {dest: \"/srv/page-{{ item }}\", content: x}, loop: [1, 2, 3, 4, 5, 6]}\n");
     team.day(&["18 to create"]);
     team.commit("site.yaml", SITE);
-    assert_output_contains(&team.plan(&["--prune"]).expect(3), &["file /srv/page-1", "file /srv/page-6", "--prune-max 6"]);
-    assert_output_contains(&team.plan(&["--prune", "--prune-max", "6"]).expect(0), &["18 to remove"]);
+    assert_output_contains(
+        &team.plan(&["--prune"]).expect(3),
+        &["file /srv/page-1", "file /srv/page-6", "--prune-max 6"],
+    );
+    assert_output_contains(
+        &team.plan(&["--prune", "--prune-max", "6"]).expect(0),
+        &["18 to remove"],
+    );
     team.apply(&[]).expect(0);
 
     // Day 9: another team's repository manages the same hosts and is cloned to a directory with the
     // same name.
     let other = team.folder.path().join("mail/src");
     std::fs::create_dir_all(other.join(".git")).unwrap();
-    std::fs::write(other.join(".git/config"), "[remote \"origin\"]\n\turl = git@git.example.org:team/mail.git\n").unwrap();
+    std::fs::write(
+        other.join(".git/config"),
+        "[remote \"origin\"]\n\turl = git@git.example.org:team/mail.git\n",
+    )
+    .unwrap();
     std::fs::write(other.join("hosts.yaml"), &team.files["hosts.yaml"]).unwrap();
-    let mail = "- hosts: all\n  gather_facts: false\n  tasks: [{copy: {dest: /srv/mail, content: x}}]\n";
+    let mail =
+        "- hosts: all\n  gather_facts: false\n  tasks: [{copy: {dest: /srv/mail, content: x}}]\n";
     std::fs::write(other.join("site.yaml"), mail).unwrap();
     team.engine(&other, &["apply", "--yes", "-i", "hosts.yaml", "--prune"]).expect(0);
     assert_output_contains(&team.plan(&["--prune"]).expect(0), &["no changes."]);
@@ -249,7 +316,10 @@ fn seventeen_days_of_a_small_team() {
     team.commit("group_vars/all.yaml", "motd: tenth\nport: 81\n");
     team.plan(&[]).expect(0);
     team.commit("group_vars/all.yaml", "motd: not reviewed\nport: 81\n");
-    assert_output_contains(&team.apply(&[]).expect(5), &["`group_vars/all.yaml` has changed since"]);
+    assert_output_contains(
+        &team.apply(&[]).expect(5),
+        &["`group_vars/all.yaml` has changed since"],
+    );
     assert_eq!(team.on_each("cat /srv/motd"), ["sixth\n"; 3]);
     team.day(&["+not reviewed"]);
 
@@ -316,7 +386,11 @@ fn seventeen_days_of_a_small_team() {
         });
         let vars: serde_json::Map<String, serde_json::Value> = all.collect();
         let names: Vec<&String> = vars.keys().collect();
-        std::fs::write(&list, serde_json::json!({"all": {"hosts": names}, "_meta": {"hostvars": vars}}).to_string()).unwrap();
+        std::fs::write(
+            &list,
+            serde_json::json!({"all": {"hosts": names}, "_meta": {"hostvars": vars}}).to_string(),
+        )
+        .unwrap();
     };
     let written = team.files["hosts.yaml"].clone();
     team.commit("hosts.yaml", script);
@@ -324,7 +398,10 @@ fn seventeen_days_of_a_small_team() {
     say(&team, 2);
     assert_output_contains(&team.plan(&[]).expect(0), &["Plan: 2 hosts"]);
     say(&team, 3);
-    assert_output_contains(&team.apply(&[]).expect(5), &["data-1 was not in the inventory when the plan was made"]);
+    assert_output_contains(
+        &team.apply(&[]).expect(5),
+        &["data-1 was not in the inventory when the plan was made"],
+    );
     assert_eq!(team.on_each("cat /srv/motd"), ["fifteenth\n", "fifteenth\n", "not reviewed\n"]);
     team.plan(&[]).expect(0);
     say(&team, 2);
@@ -335,17 +412,31 @@ fn seventeen_days_of_a_small_team() {
     // Day 16: the daily drift check finds a change.
     assert_output_contains(&team.look(&["drift"]).expect(0), &["Drift: none on 3 hosts."]);
     hosts.sh(1, "rm /srv/page");
-    assert_output_contains(&team.look(&["drift"]).expect(2), &["+ file /srv/page", "Drift: 1 resource on 1 of 3 hosts."]);
+    assert_output_contains(
+        &team.look(&["drift"]).expect(2),
+        &["+ file /srv/page", "Drift: 1 resource on 1 of 3 hosts."],
+    );
     team.day(&["+ file /srv/page"]);
 
     // Day 17: the history shows a single project, whatever the clones were named.
-    let history: serde_json::Value = serde_json::from_str(&team.look(&["history", "--json"]).expect(0).out).unwrap();
-    let of = |host: &str| history[host].as_array().unwrap().iter().map(|run| run["project"].as_str().unwrap()).collect::<Vec<_>>();
+    let history: serde_json::Value =
+        serde_json::from_str(&team.look(&["history", "--json"]).expect(0).out).unwrap();
+    let of = |host: &str| {
+        history[host]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|run| run["project"].as_str().unwrap())
+            .collect::<Vec<_>>()
+    };
     for host in team.names {
         let mut projects = of(host);
         projects.sort_unstable();
         projects.dedup();
         let all = ["git.example.org/team/mail/site.yaml", "git.example.org/team/shop/site.yaml"];
-        assert!(projects.iter().all(|project| all.contains(project)) && projects.contains(&all[1]), "{host}: {projects:?}");
+        assert!(
+            projects.iter().all(|project| all.contains(project)) && projects.contains(&all[1]),
+            "{host}: {projects:?}"
+        );
     }
 }

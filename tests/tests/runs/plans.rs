@@ -58,7 +58,10 @@ fn a_plan_of_a_fresh_host_shows_what_it_can_and_does_not_fail() {
     write("site.yaml", FRESH);
     write("app.j2", "uid={{ made.uid }}\n");
     write("app.yaml", "- copy: {dest: /srv/app/included, content: included}\n");
-    let engine = |args: &[&str]| Program::engine(args.iter().chain(&["-i", "hosts.yaml"]), folder.path(), folder.path()).run();
+    let engine = |args: &[&str]| {
+        Program::engine(args.iter().chain(&["-i", "hosts.yaml"]), folder.path(), folder.path())
+            .run()
+    };
 
     let before = State::of(&hosts, 0, &["root/.cache", "home/ubuntu/.cache"]);
     let plan = engine(&["plan", "--detailed-exitcode"]).expect(2);
@@ -80,7 +83,10 @@ fn a_plan_of_a_fresh_host_shows_what_it_can_and_does_not_fail() {
     }
 
     engine(&["apply", "--yes"]).expect(0);
-    assert_eq!(hosts.sh(0, "stat -c %U /srv/app/mine; cat /srv/app/included; systemctl is-active app"), "app\nincludedactive\n");
+    assert_eq!(
+        hosts.sh(0, "stat -c %U /srv/app/mine; cat /srv/app/included; systemctl is-active app"),
+        "app\nincludedactive\n"
+    );
     let again = engine(&["plan", "--detailed-exitcode"]).expect(0);
     assert!(again.out.contains("no changes"), "{}", again.out);
 }
@@ -117,8 +123,15 @@ fn a_service_that_is_no_longer_declared_goes() {
     let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
     write("hosts.yaml", &hosts.inventory("ubuntu"));
     write("site.yaml", SERVICE);
-    let engine = |args: &[&str]| Program::engine(args.iter().chain(&["-i", "hosts.yaml"]), folder.path(), folder.path()).run();
-    let states = || (0..2).map(|index| State::of(&hosts, index, &["root/.cache", "home/ubuntu/.cache"])).collect::<Vec<_>>();
+    let engine = |args: &[&str]| {
+        Program::engine(args.iter().chain(&["-i", "hosts.yaml"]), folder.path(), folder.path())
+            .run()
+    };
+    let states = || {
+        (0..2)
+            .map(|index| State::of(&hosts, index, &["root/.cache", "home/ubuntu/.cache"]))
+            .collect::<Vec<_>>()
+    };
 
     engine(&["apply", "--yes"]).expect(0);
     assert_eq!(hosts.sh(1, "systemctl is-active app; grep -c app.example /etc/hosts; crontab -l -u app | grep -c tidy"), "active\n1\n1\n");
@@ -131,20 +144,27 @@ fn a_service_that_is_no_longer_declared_goes() {
     for (before, after) in before.iter().zip(states()) {
         assert_eq!(before.difference(&after), Vec::<String>::new(), "a plan changed it");
     }
-    for shown in
-        ["no longer declared:", "- user app", "- group appers", "- file /etc/systemd/system/app.service", "\"192.0.2.9 app.example\""]
-    {
+    for shown in [
+        "no longer declared:",
+        "- user app",
+        "- group appers",
+        "- file /etc/systemd/system/app.service",
+        "\"192.0.2.9 app.example\"",
+    ] {
         assert!(plan.out.contains(shown), "{shown}:\n{}", plan.out);
     }
     let applied = engine(&[&["apply", "--yes", "--diff"], &prune[..]].concat()).expect(0);
     let gone = "systemctl is-active app; ls /etc/systemd/system/app.service; id app; getent group appers; grep app.example /etc/hosts; ls -A /etc/app";
-    let left = |index: usize| hosts.sh(index, &format!("({gone}) 2>/dev/null; systemctl is-active cron; ls /etc/kept"));
+    let left = |index: usize| {
+        hosts.sh(index, &format!("({gone}) 2>/dev/null; systemctl is-active cron; ls /etc/kept"))
+    };
     assert_eq!(left(0), "inactive\nactive\n/etc/kept\n", "{}", applied.out);
     assert_eq!(left(1), "inactive\napp.conf\nactive\n/etc/kept\n", "{}", applied.out);
     engine(&[&["plan", "--detailed-exitcode"], &prune[..]].concat()).expect(0);
 }
 
-/// Accounts whose group, home and skeleton come from the host's settings, and tasks that query them.
+/// Accounts whose group, home and skeleton come from the host's settings, and tasks that query
+/// them.
 const ACCOUNTS: &str = r#"
 - hosts: all
   gather_facts: false
@@ -173,9 +193,13 @@ fn a_plan_derives_new_accounts_from_the_settings_of_the_host() {
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     std::fs::write(directory.path().join("site.yaml"), ACCOUNTS).unwrap();
-    let engine = |arguments: &[&str]| Program::engine(arguments, directory.path(), directory.path()).run().expect(0).out;
+    let engine = |arguments: &[&str]| {
+        Program::engine(arguments, directory.path(), directory.path()).run().expect(0).out
+    };
     let plan = engine(&["plan", "-i", "hosts.yaml", "--out", "plan.json"]);
-    for expected in ["~ file /srv/homes/ann/.plan", "owner ann:users", "owner bob:shop", "+ file /srv/has-shop"] {
+    for expected in
+        ["~ file /srv/homes/ann/.plan", "owner ann:users", "owner bob:shop", "+ file /srv/has-shop"]
+    {
         assert!(plan.contains(expected), "{expected}\n{plan}");
     }
     assert!(!plan.contains("entries are certain"), "{plan}");
@@ -194,8 +218,14 @@ fn a_plan_without_become_fails_as_its_apply_would() {
         "service: {name: ssh, state: restarted}",
         "cron: {name: backup, job: 'true', user: root}",
     ] {
-        std::fs::write(directory.path().join("site.yaml"), format!("- hosts: all\n  gather_facts: false\n  tasks: [{task}]")).unwrap();
-        let ran = Program::engine(["plan", "-i", "hosts.yaml"], directory.path(), directory.path()).run().expect(3);
+        std::fs::write(
+            directory.path().join("site.yaml"),
+            format!("- hosts: all\n  gather_facts: false\n  tasks: [{task}]"),
+        )
+        .unwrap();
+        let ran = Program::engine(["plan", "-i", "hosts.yaml"], directory.path(), directory.path())
+            .run()
+            .expect(3);
         assert!(ran.err.contains("does it need `become: true`?"), "{task}\n{}", ran.err);
     }
 }
@@ -239,9 +269,14 @@ fn a_saved_plan_applies_after_tasks_with_uncertain_effects() {
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     std::fs::write(directory.path().join("site.yaml"), AFTER_UNCERTAIN_TASKS).unwrap();
-    let engine = |arguments: &[&str]| Program::engine(arguments, directory.path(), directory.path()).run().expect(0).out;
+    let engine = |arguments: &[&str]| {
+        Program::engine(arguments, directory.path(), directory.path()).run().expect(0).out
+    };
     let plan = engine(&["plan", "-i", "hosts.yaml", "--out", "plan.json"]);
-    assert!(plan.contains("~ unit store.service") && plan.contains("2 known after apply"), "{plan}");
+    assert!(
+        plan.contains("~ unit store.service") && plan.contains("2 known after apply"),
+        "{plan}"
+    );
     engine(&["apply", "plan.json"]);
     assert_eq!(
         hosts.sh(0, "tail -n2 /etc/pam.d/common-session; systemctl is-active web-1"),

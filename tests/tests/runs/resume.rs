@@ -62,13 +62,26 @@ fn wait(what: &str, done: impl Fn() -> bool) {
 fn reboots_and_lost_connections_leave_no_trace() {
     let Some(hosts) = Hosts::for_case(4, &[]) else { return };
     let patience = "ansible_ssh_common_args: -o ServerAliveInterval=2 -o ServerAliveCountMax=2";
-    let folder = folder(&hosts.inventory("ubuntu").replace("ansible_ssh_common_args:", patience), SITE);
-    let boot = || hosts.run(0, "cat /proc/sys/kernel/random/boot_id").ok().filter(|output| output.status.success()).map(|o| o.stdout);
+    let folder =
+        folder(&hosts.inventory("ubuntu").replace("ansible_ssh_common_args:", patience), SITE);
+    let boot = || {
+        hosts
+            .run(0, "cat /proc/sys/kernel/random/boot_id")
+            .ok()
+            .filter(|output| output.status.success())
+            .map(|o| o.stdout)
+    };
     let first_boot = boot().unwrap();
     let mut apply = Command::new(tests::program::built("engine"));
-    apply.args(["apply", "--yes", "-i", "hosts.yaml", "-T", "5"]).current_dir(folder.path()).env("HOME", folder.path());
-    let apply = apply.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
-    wait("the long task begins", || (0..3).all(|index| hosts.root(index).join("srv/begun").exists()));
+    apply
+        .args(["apply", "--yes", "-i", "hosts.yaml", "-T", "5"])
+        .current_dir(folder.path())
+        .env("HOME", folder.path());
+    let apply =
+        apply.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
+    wait("the long task begins", || {
+        (0..3).all(|index| hosts.root(index).join("srv/begun").exists())
+    });
     // One host reboots, one loses its session, and one drops off the network.
     let _ = hosts.run(0, "systemctl reboot");
     hosts.sh(1, "pkill -KILL -f '^sshd: ubuntu'");
@@ -76,11 +89,17 @@ fn reboots_and_lost_connections_leave_no_trace() {
     let output = apply.wait_with_output().unwrap();
     let said = String::from_utf8_lossy(&output.stderr).into_owned();
     assert_eq!(output.status.code(), Some(4), "{said}");
-    assert!(said.contains("`--resume` goes on") && said.contains("`After`; the handler `Reload`"), "{said}");
+    assert!(
+        said.contains("`--resume` goes on") && said.contains("`After`; the handler `Reload`"),
+        "{said}"
+    );
     hosts.plug(2).unwrap();
     wait("the host boots", || boot().is_some_and(|now| now != first_boot));
 
-    let engine = |args: &[&str]| Program::engine(args.iter().chain(&["-i", "hosts.yaml"]), folder.path(), folder.path()).run();
+    let engine = |args: &[&str]| {
+        Program::engine(args.iter().chain(&["-i", "hosts.yaml"]), folder.path(), folder.path())
+            .run()
+    };
     engine(&["apply", "--yes", "--resume"]).expect(0);
     let own = [
         "home/ubuntu/.cache",
@@ -94,7 +113,11 @@ fn reboots_and_lost_connections_leave_no_trace() {
         "srv/app/conf",
     ];
     let undisturbed = (hosts.sh(3, STATUS_SCRIPT), State::of(&hosts, 3, &own).lasting());
-    assert!(undisturbed.0.starts_with("once\nlong\nafter\nreloaded\nactive\n"), "{}", undisturbed.0);
+    assert!(
+        undisturbed.0.starts_with("once\nlong\nafter\nreloaded\nactive\n"),
+        "{}",
+        undisturbed.0
+    );
     for index in 0..3 {
         assert_eq!(hosts.sh(index, STATUS_SCRIPT), undisturbed.0, "node-{index}");
         let state = State::of(&hosts, index, &own).lasting();
@@ -125,7 +148,13 @@ fn a_run_that_goes_on_is_not_resumed() {
         let first = scope.spawn(|| apply(&[]).expect(0));
         wait("the long task begins", || hosts.root(0).join("srv/begun").exists());
         let said = apply(&["--resume"]).expect(4);
-        assert!(said.err.contains("the apply that was to be resumed on node-0 has come to its end by itself"), "{}", said.err);
+        assert!(
+            said.err.contains(
+                "the apply that was to be resumed on node-0 has come to its end by itself"
+            ),
+            "{}",
+            said.err
+        );
         first.join().unwrap();
     });
     assert_eq!(hosts.sh(0, "cat /srv/log"), "first\nlast\n");
@@ -148,8 +177,14 @@ fn a_machine_with_the_same_key_repeats_no_command_with_secrets() {
     // Separate state directories simulate two controllers.
     let apply = |machine: &str| {
         let mut apply = Command::new(tests::program::built("engine"));
-        apply.args(["apply", "--yes", "-i", "hosts.yaml"]).current_dir(folder.path()).env("HOME", folder.path());
-        apply.env("XDG_STATE_HOME", folder.path().join(machine)).stdin(Stdio::null()).stdout(Stdio::null());
+        apply
+            .args(["apply", "--yes", "-i", "hosts.yaml"])
+            .current_dir(folder.path())
+            .env("HOME", folder.path());
+        apply
+            .env("XDG_STATE_HOME", folder.path().join(machine))
+            .stdin(Stdio::null())
+            .stdout(Stdio::null());
         apply
     };
     let mut first = apply("first").spawn().unwrap();

@@ -7,7 +7,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use tests::{Program, program};
 
-const TOOLS: [&str; 4] = ["ansible-runner==2.4.3", "molecule==25.9.0", "pytest==8.4.2", "pytest-testinfra==10.2.2"];
+const TOOLS: [&str; 4] =
+    ["ansible-runner==2.4.3", "molecule==25.9.0", "pytest==8.4.2", "pytest-testinfra==10.2.2"];
 
 /// Returns the tools' directory, installing them on first use. Returns `None` if PyPI is
 /// unreachable.
@@ -19,9 +20,14 @@ fn tools() -> Option<PathBuf> {
     let turn = std::fs::File::create(venv.with_extension("lock")).unwrap();
     turn.lock().unwrap();
     if !ready.exists() {
-        let made = Command::new("python3").args(["-m", "venv", "--clear"]).arg(&venv).status().unwrap();
+        let made =
+            Command::new("python3").args(["-m", "venv", "--clear"]).arg(&venv).status().unwrap();
         assert!(made.success(), "please install python3-venv");
-        let installed = Command::new(venv.join("bin/pip")).args(["install", "-q"]).args(TOOLS).status().unwrap();
+        let installed = Command::new(venv.join("bin/pip"))
+            .args(["install", "-q"])
+            .args(TOOLS)
+            .status()
+            .unwrap();
         if !installed.success() {
             eprintln!("not run: {} cannot be had from PyPI", TOOLS.join(" "));
             return None;
@@ -40,7 +46,14 @@ fn desk(files: &[(&str, &str)]) -> tempfile::TempDir {
         std::fs::write(path, text.replace("DESK", &desk.path().display().to_string())).unwrap();
     }
     std::fs::create_dir(desk.path().join("bin")).unwrap();
-    for name in ["ansible", "ansible-config", "ansible-galaxy", "ansible-inventory", "ansible-playbook", "ansible-vault"] {
+    for name in [
+        "ansible",
+        "ansible-config",
+        "ansible-galaxy",
+        "ansible-inventory",
+        "ansible-playbook",
+        "ansible-vault",
+    ] {
         symlink(program::built("engine"), desk.path().join("bin").join(name)).unwrap();
     }
     desk
@@ -48,8 +61,16 @@ fn desk(files: &[(&str, &str)]) -> tempfile::TempDir {
 
 /// Runs a tool with `engine` first on `PATH`.
 fn run(tools: &Path, desk: &Path, folder: &str, tool: &str, args: &[&str]) -> tests::Run {
-    let path = format!("{}:{}:{}", desk.join("bin").display(), tools.display(), std::env::var("PATH").unwrap());
-    Program::new(tools.join(tool), args, desk, &desk.join(folder)).with("PATH", path).with("PYTHONWARNINGS", "ignore").run()
+    let path = format!(
+        "{}:{}:{}",
+        desk.join("bin").display(),
+        tools.display(),
+        std::env::var("PATH").unwrap()
+    );
+    Program::new(tools.join(tool), args, desk, &desk.join(folder))
+        .with("PATH", path)
+        .with("PYTHONWARNINGS", "ignore")
+        .run()
 }
 
 #[test]
@@ -59,13 +80,19 @@ fn molecule_tests_a_role() {
     }
     let Some(tools) = tools() else { return };
     let desk = desk(&[
-        ("roles/shop/tasks/main.yml", "- copy: {dest: DESK/made, content: \"hello\\n\", mode: \"0644\"}\n"),
+        (
+            "roles/shop/tasks/main.yml",
+            "- copy: {dest: DESK/made, content: \"hello\\n\", mode: \"0644\"}\n",
+        ),
         (
             "roles/shop/molecule/default/molecule.yml",
             "driver:\n  name: default\n  options: {managed: false, ansible_connection_options: {ansible_connection: local}}\n\
              platforms: [{name: instance}]\nprovisioner: {name: ansible, env: {ANSIBLE_ROLES_PATH: DESK/roles}}\nverifier: {name: ansible}\n",
         ),
-        ("roles/shop/molecule/default/converge.yml", "- hosts: all\n  gather_facts: false\n  tasks: [{include_role: {name: shop}}]\n"),
+        (
+            "roles/shop/molecule/default/converge.yml",
+            "- hosts: all\n  gather_facts: false\n  tasks: [{include_role: {name: shop}}]\n",
+        ),
         (
             "roles/shop/molecule/default/verify.yml",
             "- hosts: all\n  gather_facts: false\n  tasks: [{command: cat DESK/made, register: made}, {assert: {that: made.stdout == 'hello'}}]\n",
@@ -73,7 +100,12 @@ fn molecule_tests_a_role() {
     ]);
     let tested = run(&tools, desk.path(), "roles/shop", "molecule", &["test"]).expect(0);
     for step in ["converge", "idempotence", "verify"] {
-        assert!(tested.err.contains(step) || tested.out.contains(step), "{step}: {} {}", tested.out, tested.err);
+        assert!(
+            tested.err.contains(step) || tested.out.contains(step),
+            "{step}: {} {}",
+            tested.out,
+            tested.err
+        );
     }
     assert_eq!(std::fs::read_to_string(desk.path().join("made")).unwrap(), "hello\n");
 }
@@ -85,20 +117,33 @@ fn ansible_runner_hears_of_every_event() {
     }
     let Some(tools) = tools() else { return };
     let site = "- hosts: all\n  gather_facts: false\n  tasks: [{command: 'true'}, {command: 'false', ignore_errors: true}]\n";
-    let desk = desk(&[("job/inventory/hosts", "here ansible_connection=local\n"), ("job/project/site.yml", site)]);
-    run(&tools, desk.path(), ".", "ansible-runner", &["run", "job", "-p", "site.yml", "-i", "one"]).expect(0);
-    let mut events: Vec<(u32, String)> = std::fs::read_dir(desk.path().join("job/artifacts/one/job_events"))
-        .unwrap()
-        .map(|entry| {
-            let event: serde_json::Value = serde_json::from_slice(&std::fs::read(entry.unwrap().path()).unwrap()).unwrap();
-            (event["counter"].as_u64().unwrap() as u32, event["event"].as_str().unwrap().to_owned())
-        })
-        .collect();
+    let desk = desk(&[
+        ("job/inventory/hosts", "here ansible_connection=local\n"),
+        ("job/project/site.yml", site),
+    ]);
+    run(&tools, desk.path(), ".", "ansible-runner", &["run", "job", "-p", "site.yml", "-i", "one"])
+        .expect(0);
+    let mut events: Vec<(u32, String)> =
+        std::fs::read_dir(desk.path().join("job/artifacts/one/job_events"))
+            .unwrap()
+            .map(|entry| {
+                let event: serde_json::Value =
+                    serde_json::from_slice(&std::fs::read(entry.unwrap().path()).unwrap()).unwrap();
+                (
+                    event["counter"].as_u64().unwrap() as u32,
+                    event["event"].as_str().unwrap().to_owned(),
+                )
+            })
+            .collect();
     events.sort();
     let events: Vec<&str> = events.iter().map(|(_, event)| event.as_str()).collect();
     let task = |end| ["playbook_on_task_start", "runner_on_start", end];
-    let expected =
-        [&["playbook_on_start", "playbook_on_play_start"][..], &task("runner_on_ok"), &task("runner_on_failed"), &["playbook_on_stats"]];
+    let expected = [
+        &["playbook_on_start", "playbook_on_play_start"][..],
+        &task("runner_on_ok"),
+        &task("runner_on_failed"),
+        &["playbook_on_stats"],
+    ];
     assert_eq!(events, expected.concat());
 }
 
@@ -110,7 +155,8 @@ fn testinfra_looks_at_hosts() {
     let Some(tools) = tools() else { return };
     let test = "def test_host(host):\n    assert host.file('/etc/passwd').exists\n    assert host.ansible('command', 'echo hi', check=False)['stdout'] == 'hi'\n    \
                 assert host.ansible.get_variables()['colour'] == 'red'\n    assert host.ansible('setup')['ansible_facts']['ansible_system'] == 'Linux'\n";
-    let desk = desk(&[("hosts", "here ansible_connection=local colour=red\n"), ("test_host.py", test)]);
+    let desk =
+        desk(&[("hosts", "here ansible_connection=local colour=red\n"), ("test_host.py", test)]);
     let args = ["-q", "--hosts=ansible://all", "--ansible-inventory=hosts", "test_host.py"];
     let tested = run(&tools, desk.path(), ".", "pytest", &args).expect(0);
     assert!(tested.out.contains("1 passed"), "{}", tested.out);

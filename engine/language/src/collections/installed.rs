@@ -19,26 +19,51 @@ pub fn home() -> Option<PathBuf> {
 /// contains `near`, then each collection root.
 pub fn collection_folders(collection: &str, near: &Path) -> Vec<PathBuf> {
     let below: PathBuf = collection.splitn(2, '.').collect();
-    let installed = collection_roots(near).into_iter().map(|root| root.join("ansible_collections").join(&below));
-    let checkout = absolute(near).ancestors().take(MAX_ANCESTORS).find(|folder| is_checkout(collection, folder)).map(Path::to_path_buf);
+    let installed = collection_roots(near)
+        .into_iter()
+        .map(|root| root.join("ansible_collections").join(&below));
+    let checkout = absolute(near)
+        .ancestors()
+        .take(MAX_ANCESTORS)
+        .find(|folder| is_checkout(collection, folder))
+        .map(Path::to_path_buf);
     checkout.into_iter().chain(installed).collect()
 }
 
 /// Returns the first existing directory `beneath` a collection, searching in the order of
 /// `collection_folders` for each file in `near`. A playbook's roles share most of their ancestors,
 /// so each ancestor is checked only once.
-pub(crate) fn folder_in_collection(collection: &str, near: &[PathBuf], beneath: &Path) -> Option<PathBuf> {
-    let below: PathBuf = std::iter::once("ansible_collections").chain(collection.splitn(2, '.')).collect();
+pub(crate) fn folder_in_collection(
+    collection: &str,
+    near: &[PathBuf],
+    beneath: &Path,
+) -> Option<PathBuf> {
+    let below: PathBuf =
+        std::iter::once("ansible_collections").chain(collection.splitn(2, '.')).collect();
     let mut seen: HashSet<PathBuf> = HashSet::new();
     let mut usual = Some(default_roots());
     near.iter().find_map(|near| {
         let near = absolute(near);
-        let above: Vec<&Path> = near.ancestors().take(MAX_ANCESTORS).filter(|folder| seen.insert(folder.to_path_buf())).collect();
-        let source = above.iter().find(|folder| is_checkout(collection, folder)).map(|folder| folder.to_path_buf());
-        let roots =
-            above.iter().map(|folder| folder.join("collections")).chain(enclosing_root(&near)).chain(usual.take().into_iter().flatten());
+        let above: Vec<&Path> = near
+            .ancestors()
+            .take(MAX_ANCESTORS)
+            .filter(|folder| seen.insert(folder.to_path_buf()))
+            .collect();
+        let source = above
+            .iter()
+            .find(|folder| is_checkout(collection, folder))
+            .map(|folder| folder.to_path_buf());
+        let roots = above
+            .iter()
+            .map(|folder| folder.join("collections"))
+            .chain(enclosing_root(&near))
+            .chain(usual.take().into_iter().flatten());
         let folders = source.into_iter().chain(roots.map(|root| root.join(&below)));
-        folders.map(|folder| if beneath.as_os_str().is_empty() { folder } else { folder.join(beneath) }).find(|folder| folder.is_dir())
+        folders
+            .map(
+                |folder| if beneath.as_os_str().is_empty() { folder } else { folder.join(beneath) },
+            )
+            .find(|folder| folder.is_dir())
     })
 }
 
@@ -59,8 +84,18 @@ fn is_checkout(collection: &str, folder: &Path) -> bool {
     /// and parsing dominates its cost.
     static NAME_CACHE: Mutex<BTreeMap<String, Option<String>>> = Mutex::new(BTreeMap::new());
     let Ok(text) = std::fs::read_to_string(folder.join("galaxy.yml")) else { return false };
-    let name = |text: &String| serde_yaml::from_str(text).ok().map(|Galaxy { namespace, name }| format!("{namespace}.{name}"));
-    NAME_CACHE.lock().unwrap_or_else(PoisonError::into_inner).entry(text).or_insert_with_key(name).as_deref() == Some(collection)
+    let name = |text: &String| {
+        serde_yaml::from_str(text)
+            .ok()
+            .map(|Galaxy { namespace, name }| format!("{namespace}.{name}"))
+    };
+    NAME_CACHE
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner)
+        .entry(text)
+        .or_insert_with_key(name)
+        .as_deref()
+        == Some(collection)
 }
 
 /// Returns the directories that contain `ansible_collections`, including that of an installed
@@ -94,7 +129,10 @@ fn collection_roots(near: &Path) -> Vec<PathBuf> {
 /// For a file in an installed collection, returns the parent of its `ansible_collections`
 /// directory.
 fn enclosing_root(near: &Path) -> Option<PathBuf> {
-    near.ancestors().find(|above| above.ends_with("ansible_collections")).and_then(Path::parent).map(Path::to_path_buf)
+    near.ancestors()
+        .find(|above| above.ends_with("ansible_collections"))
+        .and_then(Path::parent)
+        .map(Path::to_path_buf)
 }
 
 /// Returns the configured collection roots, then the user's and the system's.
@@ -103,8 +141,18 @@ fn default_roots() -> Vec<PathBuf> {
     let mut configured: Vec<PathBuf> = std::env::split_paths(&environment).collect();
     configured.extend(CONFIGURED.lock().unwrap_or_else(PoisonError::into_inner).iter().cloned());
     // A configured path may also point at `ansible_collections` itself.
-    let root = |path: PathBuf| if path.ends_with("ansible_collections") { path.parent().map(Path::to_path_buf) } else { Some(path) };
-    let mut roots: Vec<PathBuf> = configured.into_iter().filter(|path| !path.as_os_str().is_empty()).filter_map(root).collect();
+    let root = |path: PathBuf| {
+        if path.ends_with("ansible_collections") {
+            path.parent().map(Path::to_path_buf)
+        } else {
+            Some(path)
+        }
+    };
+    let mut roots: Vec<PathBuf> = configured
+        .into_iter()
+        .filter(|path| !path.as_os_str().is_empty())
+        .filter_map(root)
+        .collect();
     roots.extend(home().map(|home| home.join(".ansible/collections")));
     roots.push("/usr/share/ansible/collections".into());
     roots
@@ -126,11 +174,16 @@ pub fn installed() -> Option<&'static Installed> {
     FOUND
         .get_or_init(|| {
             let path = std::env::var_os("PATH").unwrap_or_default();
-            let programs = ANSIBLE_PROGRAMS.iter().flat_map(|name| std::env::split_paths(&path).map(move |folder| folder.join(name)));
-            let mut pythons: Vec<PathBuf> = programs.filter_map(|program| shebang_interpreter(&program)).collect();
+            let programs = ANSIBLE_PROGRAMS
+                .iter()
+                .flat_map(|name| std::env::split_paths(&path).map(move |folder| folder.join(name)));
+            let mut pythons: Vec<PathBuf> =
+                programs.filter_map(|program| shebang_interpreter(&program)).collect();
             pythons.push("python3".into());
             pythons.dedup();
-            pythons.into_iter().find_map(|python| package(&python).map(|package| Installed { package, python }))
+            pythons
+                .into_iter()
+                .find_map(|python| package(&python).map(|package| Installed { package, python }))
         })
         .as_ref()
 }
@@ -138,16 +191,25 @@ pub fn installed() -> Option<&'static Installed> {
 /// Returns the Python interpreter in a script's shebang line.
 fn shebang_interpreter(program: &Path) -> Option<PathBuf> {
     let text = std::fs::read(program).ok()?;
-    let line = String::from_utf8_lossy(text.strip_prefix(b"#!")?.split(|byte| *byte == b'\n').next()?).into_owned();
-    let python = line.split_whitespace().next().filter(|word| word.rsplit('/').next().is_some_and(|name| name.starts_with("python")))?;
+    let line =
+        String::from_utf8_lossy(text.strip_prefix(b"#!")?.split(|byte| *byte == b'\n').next()?)
+            .into_owned();
+    let python = line
+        .split_whitespace()
+        .next()
+        .filter(|word| word.rsplit('/').next().is_some_and(|name| name.starts_with("python")))?;
     Some(python.into())
 }
 
 /// Returns the directory of the `ansible` package that this interpreter imports, or `None` if it is
 /// not installed.
 fn package(python: &Path) -> Option<PathBuf> {
-    let print = "import ansible.module_utils.basic, ansible, os; print(os.path.dirname(ansible.__file__))";
-    let output = crate::python::code(python, &[], print).stderr(std::process::Stdio::null()).output().ok()?;
+    let print =
+        "import ansible.module_utils.basic, ansible, os; print(os.path.dirname(ansible.__file__))";
+    let output = crate::python::code(python, &[], print)
+        .stderr(std::process::Stdio::null())
+        .output()
+        .ok()?;
     let folder = PathBuf::from(String::from_utf8_lossy(&output.stdout).trim());
     (output.status.success() && folder.join("module_utils").is_dir()).then_some(folder)
 }
@@ -169,7 +231,12 @@ mod tests {
             assert_eq!(found(), Some(dir.path().join(folder)));
         }
         make("plugins");
-        std::fs::write(dir.path().join("galaxy.yml"), "namespace: my\nname: own\n").expect("written");
-        assert_eq!(found(), Some(dir.path().join("plugins")), "its source comes before what is installed");
+        std::fs::write(dir.path().join("galaxy.yml"), "namespace: my\nname: own\n")
+            .expect("written");
+        assert_eq!(
+            found(),
+            Some(dir.path().join("plugins")),
+            "its source comes before what is installed"
+        );
     }
 }

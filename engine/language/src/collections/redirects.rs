@@ -30,7 +30,11 @@ pub fn follow(keys: &[&str], name: &str, near: &[PathBuf]) -> Result<Route, Stri
     let mut passed = Vec::new();
     while let Some(entry) = entry(keys, &route.name, near) {
         if let Some(notice) = entry.get("tombstone") {
-            return Err(format!("`{}` was removed{}", route.name, removal_notice(notice, "in version", "on")));
+            return Err(format!(
+                "`{}` was removed{}",
+                route.name,
+                removal_notice(notice, "in version", "on")
+            ));
         }
         if let Some(notice) = entry.get("deprecation") {
             route.warnings.push(format!(
@@ -41,11 +45,18 @@ pub fn follow(keys: &[&str], name: &str, near: &[PathBuf]) -> Result<Route, Stri
         }
         let Some(next) = entry.get("redirect").and_then(Node::as_str) else { break };
         if split(next).is_none() {
-            return Err(format!("`{}` leads to `{next}`, which is not the full name that a collection has to give", route.name));
+            return Err(format!(
+                "`{}` leads to `{next}`, which is not the full name that a collection has to give",
+                route.name
+            ));
         }
         passed.push(std::mem::replace(&mut route.name, next.to_owned()));
         if passed.contains(&route.name) {
-            return Err(format!("`{name}` leads in a circle: {} and again {}", passed.join(", "), route.name));
+            return Err(format!(
+                "`{name}` leads in a circle: {} and again {}",
+                passed.join(", "),
+                route.name
+            ));
         }
     }
     Ok(route)
@@ -62,12 +73,16 @@ pub fn action_plugin(module: &str, near: &[PathBuf]) -> Option<String> {
     Some(entry(&["modules"], module, near)?.get("action_plugin")?.as_str()?.to_owned())
 }
 
-/// Returns the `plugin_routing` entry of a fully qualified name, under the first of `keys` that has it.
+/// Returns the `plugin_routing` entry of a fully qualified name, under the first of `keys` that has
+/// it.
 fn entry(keys: &[&str], name: &str, near: &[PathBuf]) -> Option<Node> {
     let (collection, short) = split(name)?;
     let runtime = runtime(collection, near)?;
     let routing = runtime.get("plugin_routing")?;
-    keys.iter().find_map(|key| routing.get(key)?.get(short)).filter(|entry| entry.as_map().is_some()).cloned()
+    keys.iter()
+        .find_map(|key| routing.get(key)?.get(short))
+        .filter(|entry| entry.as_map().is_some())
+        .cloned()
 }
 
 /// Returns the fully qualified name of a module that moved from Ansible into a collection,
@@ -75,10 +90,13 @@ fn entry(keys: &[&str], name: &str, near: &[PathBuf]) -> Option<Node> {
 pub fn moved(short: &str) -> Option<&'static str> {
     static MOVED: OnceLock<BTreeMap<String, String>> = OnceLock::new();
     let read = || {
-        let file = super::installed::installed()?.package.join("config/ansible_builtin_runtime.yml");
+        let file =
+            super::installed::installed()?.package.join("config/ansible_builtin_runtime.yml");
         let node = yaml::parse(&Source::read(&file).ok()?).ok()?.nodes.into_iter().next()?;
         let modules = node.get("plugin_routing")?.get("modules")?.as_map()?;
-        let route = |(name, entry): &(Node, Node)| Some((name.as_str()?.to_owned(), entry.get("redirect")?.as_str()?.to_owned()));
+        let route = |(name, entry): &(Node, Node)| {
+            Some((name.as_str()?.to_owned(), entry.get("redirect")?.as_str()?.to_owned()))
+        };
         Some(modules.iter().filter_map(route).collect())
     };
     MOVED.get_or_init(|| read().unwrap_or_default()).get(short).map(String::as_str)
@@ -87,10 +105,14 @@ pub fn moved(short: &str) -> Option<&'static str> {
 /// Formats the end of a deprecation or tombstone message: the removal version or date, prefixed
 /// with `version` or `date`, then the `warning_text`.
 fn removal_notice(notice: &Node, version: &str, date: &str) -> String {
-    let text = |key: &str| notice.get(key).filter(|node| !node.is_null()).map(|node| node.raw().to_string());
-    let when =
-        text("removal_version").map(|n| format!(" {version} {n}")).or_else(|| text("removal_date").map(|day| format!(" {date} {day}")));
-    when.unwrap_or_default() + &text("warning_text").map_or_else(String::new, |words| format!(": {words}"))
+    let text = |key: &str| {
+        notice.get(key).filter(|node| !node.is_null()).map(|node| node.raw().to_string())
+    };
+    let when = text("removal_version")
+        .map(|n| format!(" {version} {n}"))
+        .or_else(|| text("removal_date").map(|day| format!(" {date} {day}")));
+    when.unwrap_or_default()
+        + &text("warning_text").map_or_else(String::new, |words| format!(": {words}"))
 }
 
 #[cfg(test)]
@@ -111,12 +133,18 @@ mod tests {
         let go = |name| follow(&MODULES, name, &near);
         let found = go("its.own.a").expect("leads on");
         assert_eq!(found.name, "ansible.builtin.copy");
-        assert_eq!(found.warnings, ["`its.own.b` is deprecated and goes with version 3.0.0: use copy"]);
+        assert_eq!(
+            found.warnings,
+            ["`its.own.b` is deprecated and goes with version 3.0.0: use copy"]
+        );
         assert_eq!(follow(&["filter"], "its.own.a", &near).expect("leads on").name, "its.own.f");
         for same in ["its.own.none", "no.such.one", "copy"] {
             assert_eq!(go(same), Ok(Route { name: same.into(), warnings: Vec::new() }));
         }
-        assert_eq!(go("its.own.old").expect_err("gone"), "`its.own.old` was removed on 2025-01-02: Use new.");
+        assert_eq!(
+            go("its.own.old").expect_err("gone"),
+            "`its.own.old` was removed on 2025-01-02: Use new."
+        );
         assert_eq!(
             go("its.own.one").expect_err("a circle"),
             "`its.own.one` leads in a circle: its.own.one, its.own.two and again its.own.one"

@@ -42,21 +42,29 @@ fn collection_playbook(name: &str, folder: &Path) -> Option<PathBuf> {
     let (collection, rest) = split(name).filter(|_| !name.contains('/'))?;
     let beneath = rest.replace('.', "/");
     let near = std::env::current_dir().unwrap_or_default().join(folder).join("site.yaml");
-    let folders = installed::collection_folders(collection, &near).into_iter().map(|folder| folder.join("playbooks"));
-    let files = folders.flat_map(|folder| ["yml", "yaml"].map(|ending| folder.join(format!("{beneath}.{ending}"))));
+    let folders = installed::collection_folders(collection, &near)
+        .into_iter()
+        .map(|folder| folder.join("playbooks"));
+    let files = folders.flat_map(|folder| {
+        ["yml", "yaml"].map(|ending| folder.join(format!("{beneath}.{ending}")))
+    });
     files.into_iter().find(|file| file.is_file())
 }
 
-/// Returns the parsed `meta/runtime.yml` of the collection `namespace.name`, cached; `None` if it is missing or unreadable.
+/// Returns the parsed `meta/runtime.yml` of the collection `namespace.name`, cached; `None` if it
+/// is missing or unreadable.
 pub(super) fn runtime(collection: &str, near: &[PathBuf]) -> Option<Arc<Node>> {
     let folder = installed::folder_in_collection(collection, near, Path::new(""))?;
     let path = folder.join("meta/runtime.yml");
     let mut read = RUNTIME_CACHE.lock().unwrap_or_else(PoisonError::into_inner);
-    let parsed = |path: &PathBuf| Some(Arc::new(yaml::parse(&Source::read(path).ok()?).ok()?.nodes.into_iter().next()?));
+    let parsed = |path: &PathBuf| {
+        Some(Arc::new(yaml::parse(&Source::read(path).ok()?).ok()?.nodes.into_iter().next()?))
+    };
     read.entry(path).or_insert_with_key(parsed).clone()
 }
 
-/// Splits a fully qualified name into `namespace.collection` and the rest; `None` if it has fewer than two dots.
+/// Splits a fully qualified name into `namespace.collection` and the rest; `None` if it has fewer
+/// than two dots.
 pub(super) fn split(name: &str) -> Option<(&str, &str)> {
     let (dot, _) = name.match_indices('.').nth(1)?;
     Some((&name[..dot], &name[dot + 1..]))
@@ -66,39 +74,73 @@ pub(super) fn split(name: &str) -> Option<(&str, &str)> {
 /// module names are looked up in `collections`.
 pub fn in_group(module: &str, group: &str, near: &Path, collections: &[String]) -> bool {
     let bare = group.strip_prefix("ansible.builtin.").unwrap_or(group);
-    let mut groups: Vec<String> = LEGACY_GROUPS.iter().filter(|(short, _)| *short == bare).map(|(_, full)| (*full).to_owned()).collect();
+    let mut groups: Vec<String> = LEGACY_GROUPS
+        .iter()
+        .filter(|(short, _)| *short == bare)
+        .map(|(_, full)| (*full).to_owned())
+        .collect();
     if groups.is_empty() {
         groups = match split(group) {
             Some(_) => vec![group.to_owned()],
             None => collections.iter().map(|collection| format!("{collection}.{group}")).collect(),
         };
     }
-    groups.iter().any(|group| is_native_member(module, group) || group_contains(group, module, near, collections, MAX_GROUP_DEPTH))
+    groups.iter().any(|group| {
+        is_native_member(module, group)
+            || group_contains(group, module, near, collections, MAX_GROUP_DEPTH)
+    })
 }
 
 /// Returns true if a built-in module belongs to an action group, judging by its name: it is in the
 /// group's collection and named `GROUP` or `GROUP_…`.
 fn is_native_member(module: &str, group: &str) -> bool {
-    let Some(((collection, start), module)) = split(group).zip(modules::registry::find(module)) else { return false };
-    module.collection == collection && module.name.strip_prefix(start).is_some_and(|rest| rest.is_empty() || rest.starts_with('_'))
+    let Some(((collection, start), module)) = split(group).zip(modules::registry::find(module))
+    else {
+        return false;
+    };
+    module.collection == collection
+        && module
+            .name
+            .strip_prefix(start)
+            .is_some_and(|rest| rest.is_empty() || rest.starts_with('_'))
 }
 
-/// Returns true if an action group in `meta/runtime.yml` lists the module, following `extend_group` at most `steps` levels deep.
-fn group_contains(group: &str, module: &str, near: &Path, collections: &[String], steps: usize) -> bool {
+/// Returns true if an action group in `meta/runtime.yml` lists the module, following `extend_group`
+/// at most `steps` levels deep.
+fn group_contains(
+    group: &str,
+    module: &str,
+    near: &Path,
+    collections: &[String],
+    steps: usize,
+) -> bool {
     let Some((collection, short)) = split(group).filter(|_| steps > 0) else { return false };
     let Some(runtime) = runtime(collection, &[near.to_path_buf()]) else { return false };
-    let members = runtime.get("action_groups").and_then(|groups| groups.get(short)).and_then(Node::as_list).unwrap_or_default();
-    let full = |name: &str| if split(name).is_some() { name.to_owned() } else { format!("{collection}.{name}") };
+    let members = runtime
+        .get("action_groups")
+        .and_then(|groups| groups.get(short))
+        .and_then(Node::as_list)
+        .unwrap_or_default();
+    let full = |name: &str| {
+        if split(name).is_some() { name.to_owned() } else { format!("{collection}.{name}") }
+    };
     let same = |name: &str| {
         let name = full(name);
-        name == module || split(module).is_none() && collections.iter().any(|used| name == format!("{used}.{module}"))
+        name == module
+            || split(module).is_none()
+                && collections.iter().any(|used| name == format!("{used}.{module}"))
     };
     members.iter().any(|member| match member.as_str() {
         Some(name) => same(name),
         None => {
             let others = member.get("metadata").and_then(|metadata| metadata.get("extend_group"));
-            let others = others.map(|node| node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec)).unwrap_or_default();
-            others.iter().filter_map(Node::as_str).any(|other| group_contains(&full(other), module, near, collections, steps - 1))
+            let others = others
+                .map(|node| node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec))
+                .unwrap_or_default();
+            others
+                .iter()
+                .filter_map(Node::as_str)
+                .any(|other| group_contains(&full(other), module, near, collections, steps - 1))
         }
     })
 }
@@ -118,7 +160,10 @@ mod tests {
         std::fs::write(dir.path().join("a.b.yml"), "").expect("written");
         let found = |name| playbook_file(name, dir.path());
         assert_eq!(found("my.own.all"), folder.join("playbooks/all.yml"));
-        assert_eq!([found("my.own.none"), found("a.b.yml")], ["my.own.none", "a.b.yml"].map(|name| dir.path().join(name)));
+        assert_eq!(
+            [found("my.own.none"), found("a.b.yml")],
+            ["my.own.none", "a.b.yml"].map(|name| dir.path().join(name))
+        );
         let text = "action_groups:\n  all:\n    - new\n    - a.b.c\n\
             \x20   - metadata: {extend_group: [more]}\n  more:\n    - other\n    - metadata: {extend_group: all}\n";
         std::fs::write(folder.join("meta/runtime.yml"), text).expect("written");

@@ -55,7 +55,9 @@ impl Renderer {
         self.out.push('\n');
         match &diagnostic.place {
             Some(place) => self.write_snippet(place, diagnostic.label.as_deref()),
-            None => diagnostic.label.iter().for_each(|label| self.write_remark(BOLD, "note", label)),
+            None => {
+                diagnostic.label.iter().for_each(|label| self.write_remark(BOLD, "note", label))
+            }
         }
         diagnostic.notes.iter().for_each(|note| self.write_remark(BOLD, "note", note));
         diagnostic.hints.iter().for_each(|hint| self.write_remark(HINT, "hint", hint));
@@ -65,7 +67,11 @@ impl Renderer {
     fn write_styled(&mut self, style: Style, text: &str) {
         let reset = style.render_reset();
         // Writing into a String cannot fail.
-        let _ = if self.colour { write!(self.out, "{}{text}{reset}", style.render()) } else { write!(self.out, "{text}") };
+        let _ = if self.colour {
+            write!(self.out, "{}{text}{reset}", style.render())
+        } else {
+            write!(self.out, "{text}")
+        };
     }
 
     /// Writes a `name: text` line such as `note: …`, indenting continuation lines.
@@ -99,7 +105,15 @@ impl Renderer {
         let carets = "^".repeat(shown.width);
         let label = label.map(visible).unwrap_or_default();
         let label = label.trim_end();
-        self.write_styled(self.mark, if label.is_empty() { carets } else { format!("{carets} {}", label.replace('\n', " ")) }.as_str());
+        self.write_styled(
+            self.mark,
+            if label.is_empty() {
+                carets
+            } else {
+                format!("{carets} {}", label.replace('\n', " "))
+            }
+            .as_str(),
+        );
         self.out.push('\n');
     }
 }
@@ -139,14 +153,18 @@ impl SnippetLine {
         SnippetLine { text, start, width }.cut()
     }
 
-    /// Truncates a line longer than `MAX_LINE_COLUMNS` columns around the highlighted text, marking each cut
-    /// with `…`.
+    /// Truncates a line longer than `MAX_LINE_COLUMNS` columns around the highlighted text, marking
+    /// each cut with `…`.
     fn cut(self) -> SnippetLine {
         let columns = self.text.chars().count();
         if columns <= MAX_LINE_COLUMNS {
             return self;
         }
-        let skipped = if self.start + self.width <= MAX_LINE_COLUMNS { 0 } else { self.start.saturating_sub(CONTEXT_COLUMNS) };
+        let skipped = if self.start + self.width <= MAX_LINE_COLUMNS {
+            0
+        } else {
+            self.start.saturating_sub(CONTEXT_COLUMNS)
+        };
         let lead = if skipped > 0 { "… " } else { "" };
         let kept: String = self.text.chars().skip(skipped).take(MAX_LINE_COLUMNS).collect();
         let tail = if skipped + MAX_LINE_COLUMNS < columns { " …" } else { "" };
@@ -190,22 +208,31 @@ mod tests {
               included from site.yaml:3
         hint: did you mean `owner`?
         ");
-        assert!(error.render_warning(false).starts_with("warning: unknown argument for `file`\n  --> site.yaml:14:7\n"));
+        assert!(
+            error
+                .render_warning(false)
+                .starts_with("warning: unknown argument for `file`\n  --> site.yaml:14:7\n")
+        );
     }
 
     #[test]
     fn colours_are_only_added() {
-        let error = Diagnostic::input("bad").at(&place("a: b", 1, 4, 1)).label("here").hint("fix it");
+        let error =
+            Diagnostic::input("bad").at(&place("a: b", 1, 4, 1)).label("here").hint("fix it");
         let coloured = error.render(true);
         assert!(coloured.starts_with("\u{1b}[1m\u{1b}[31merror\u{1b}[0m"), "{coloured:?}");
-        let plain = regex::Regex::new("\u{1b}\\[[0-9;]*m").unwrap().replace_all(&coloured, "").into_owned();
+        let plain =
+            regex::Regex::new("\u{1b}\\[[0-9;]*m").unwrap().replace_all(&coloured, "").into_owned();
         assert_eq!(plain, error.render(false));
     }
 
     #[test]
     fn odd_places_do_not_break_it() {
         let drawn = |text: &str, line, column, length| {
-            let lines = Diagnostic::input("x").at(&place(text, line, column, length)).label("l").render(false);
+            let lines = Diagnostic::input("x")
+                .at(&place(text, line, column, length))
+                .label("l")
+                .render(false);
             lines.lines().skip(2).map(str::to_owned).collect::<Vec<_>>()
         };
         assert_eq!(drawn("a: b", 1, 4, 1), ["   1 | a: b", "     |    ^ l"]);
@@ -217,10 +244,16 @@ mod tests {
         assert_eq!(drawn("", 1, 1, 0), ["note: l"]);
         assert_eq!(drawn("ä: öü", 1, 4, 2), ["   1 | ä: öü", "     |    ^^ l"]);
         assert_eq!(drawn("\ta:\tb", 1, 5, 1), ["   1 |     a:    b", "     |           ^ l"]);
-        assert_eq!(drawn("a: \u{1b}[2Jb\r\n", 1, 4, 1), ["   1 | a: \\u{1b}[2Jb", "     |    ^^^^^^ l"]);
+        assert_eq!(
+            drawn("a: \u{1b}[2Jb\r\n", 1, 4, 1),
+            ["   1 | a: \\u{1b}[2Jb", "     |    ^^^^^^ l"]
+        );
         let long = format!("{}x: y{}", "ä".repeat(500), "b".repeat(500));
         let lines = drawn(&long, 1, 501, 1);
-        assert_eq!(lines[1].chars().position(|c| c == '^'), lines[0].chars().position(|c| c == 'x'));
+        assert_eq!(
+            lines[1].chars().position(|c| c == '^'),
+            lines[0].chars().position(|c| c == 'x')
+        );
         assert!(lines[0].chars().count() < 180);
     }
 

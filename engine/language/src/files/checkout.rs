@@ -11,7 +11,8 @@ pub const HERE: &str = "<project>";
 /// The initial working directory, set only if the program has since changed directory.
 static INITIAL_DIR: OnceLock<PathBuf> = OnceLock::new();
 
-/// Changes the working directory and remembers the original one, against which `typed` resolves the user's paths. A failure is ignored.
+/// Changes the working directory and remembers the original one, against which `typed` resolves the
+/// user's paths. A failure is ignored.
 pub fn go_to(folder: &Path) {
     let started = std::env::current_dir().unwrap_or_default();
     // If this fails, a later error reports the missing files.
@@ -27,7 +28,9 @@ pub fn typed(path: &Path) -> PathBuf {
 
 /// Returns the root of the repository that contains a path.
 pub fn repository(of: &Path) -> Option<&Path> {
-    of.ancestors().find(|folder| folder.join(".git").exists() || folder.join(super::project::NAME_FILE).is_file())
+    of.ancestors().find(|folder| {
+        folder.join(".git").exists() || folder.join(super::project::NAME_FILE).is_file()
+    })
 }
 
 /// Returns the root of the repository that contains the working directory, or else the working
@@ -51,7 +54,11 @@ pub fn short(path: &Path) -> PathBuf {
         return if below.as_os_str().is_empty() { ".".into() } else { below.to_path_buf() };
     }
     match (path.strip_prefix(&root), here.strip_prefix(&root)) {
-        (Ok(below), Ok(own)) => own.components().map(|_| Component::ParentDir.as_os_str()).collect::<PathBuf>().join(below),
+        (Ok(below), Ok(own)) => own
+            .components()
+            .map(|_| Component::ParentDir.as_os_str())
+            .collect::<PathBuf>()
+            .join(below),
         _ => path,
     }
 }
@@ -66,7 +73,8 @@ pub fn moved<'t>(text: &'t str, from: &str, to: &str) -> Cow<'t, str> {
     let (mut out, mut rest, mut last) = (String::with_capacity(text.len()), text, None);
     while let Some(at) = rest.find(from) {
         let (before, after) = (&rest[..at], &rest[at + from.len()..]);
-        let is_it = !before.chars().next_back().or(last).is_some_and(|c| is_part(c) || c == '/') && !after.starts_with(is_part);
+        let is_it = !before.chars().next_back().or(last).is_some_and(|c| is_part(c) || c == '/')
+            && !after.starts_with(is_part);
         out += before;
         out += if is_it { to } else { from };
         last = from.chars().next_back();
@@ -82,7 +90,10 @@ mod tests {
     #[test]
     fn only_the_folder_itself_is_meant() {
         let text = "cp /src/a /usr/src/b /src2 '/src' //src x=/src:/src/src /src.d";
-        assert_eq!(moved(text, "/src", "/b/1"), "cp /b/1/a /usr/src/b /src2 '/b/1' //src x=/b/1:/b/1/src /src.d");
+        assert_eq!(
+            moved(text, "/src", "/b/1"),
+            "cp /b/1/a /usr/src/b /src2 '/b/1' //src x=/b/1:/b/1/src /src.d"
+        );
         assert_eq!(moved("a/b", "/", "/x"), "a/b");
     }
 }

@@ -36,7 +36,9 @@ pub(super) fn text(bytes: Vec<u8>) -> Result<String, Unreadable> {
 fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, Unreadable> {
     let (pairs, []) = bytes.as_chunks::<2>() else { return Err(Unreadable::Marked("UTF-16")) };
     let units = pairs.iter().map(|pair| unit(*pair));
-    char::decode_utf16(units).collect::<Result<String, _>>().map_err(|_| Unreadable::Marked("UTF-16"))
+    char::decode_utf16(units)
+        .collect::<Result<String, _>>()
+        .map_err(|_| Unreadable::Marked("UTF-16"))
 }
 
 #[cfg(test)]
@@ -48,18 +50,34 @@ mod tests {
         let wide = |mark: &[u8], unit: fn(u16) -> [u8; 2]| -> Vec<u8> {
             mark.iter().copied().chain("a: ä🦀\n".encode_utf16().flat_map(unit)).collect()
         };
-        for bytes in [wide(&[0xff, 0xfe], u16::to_le_bytes), wide(&[0xfe, 0xff], u16::to_be_bytes), "a: ä🦀\n".into()] {
+        for bytes in [
+            wide(&[0xff, 0xfe], u16::to_le_bytes),
+            wide(&[0xfe, 0xff], u16::to_be_bytes),
+            "a: ä🦀\n".into(),
+        ] {
             assert_eq!(text(bytes).as_deref(), Ok("a: ä🦀\n"));
         }
         assert_eq!(text(b"[web]\rone\rtwo".to_vec()).as_deref(), Ok("[web]\none\ntwo"));
-        assert_eq!(text(b"a\r\nb\rc\n".to_vec()).as_deref(), Ok("a\r\nb\rc\n"), "other line ends stand beside it");
+        assert_eq!(
+            text(b"a\r\nb\rc\n".to_vec()).as_deref(),
+            Ok("a\r\nb\rc\n"),
+            "other line ends stand beside it"
+        );
     }
 
     #[test]
     fn what_is_no_text_is_told_apart() {
         assert_eq!(text(b"ok\xe4".to_vec()), Err(Unreadable::Utf8(b"ok\xe4".to_vec(), 2)));
-        assert_eq!(text(b"\xff\xfea".to_vec()), Err(Unreadable::Marked("UTF-16")), "half a character");
-        assert_eq!(text(b"\xff\xfe\x00\xd8a\0".to_vec()), Err(Unreadable::Marked("UTF-16")), "half a pair");
+        assert_eq!(
+            text(b"\xff\xfea".to_vec()),
+            Err(Unreadable::Marked("UTF-16")),
+            "half a character"
+        );
+        assert_eq!(
+            text(b"\xff\xfe\x00\xd8a\0".to_vec()),
+            Err(Unreadable::Marked("UTF-16")),
+            "half a pair"
+        );
         assert_eq!(text(b"\xff\xfe\0\0a\0\0\0".to_vec()), Err(Unreadable::Marked("UTF-32")));
     }
 }

@@ -60,7 +60,11 @@ mod tests {
             (made.expect("made"), times)
         };
         fs::write(&path, "one").expect("written");
-        assert_eq!([read(), read()], [("one".into(), 1), ("one".into(), 2)], "it may change again in the same moment");
+        assert_eq!(
+            [read(), read()],
+            [("one".into(), 1), ("one".into(), 2)],
+            "it may change again in the same moment"
+        );
         std::thread::sleep(std::time::Duration::from_secs(3));
         assert_eq!([read(), read()], [("one".into(), 3), ("one".into(), 3)]);
         fs::write(&path, "two").expect("written");

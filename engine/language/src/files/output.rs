@@ -24,7 +24,8 @@ pub fn of(command: &mut Command, name: &str) -> io::Result<Output> {
 }
 
 /// Waits for a child process and returns its status, stdout and stderr. Prints a "still waiting"
-/// notice after `WAIT_NOTICE_DELAY`, unless the child inherited stderr and may be prompting the user.
+/// notice after `WAIT_NOTICE_DELAY`, unless the child inherited stderr and may be prompting the
+/// user.
 ///
 /// # Errors
 /// The child prints more than [`LIMIT`] bytes, in which case it is killed.
@@ -35,12 +36,20 @@ pub fn finished(mut child: Child, name: &str) -> io::Result<Output> {
     std::thread::scope(|scope| {
         let messages = scope.spawn(|| kept(stderr));
         scope.spawn(move || {
-            if waiting.recv_timeout(WAIT_NOTICE_DELAY) == Err(std::sync::mpsc::RecvTimeoutError::Timeout) && is_silent {
-                let _ = writeln!(io::stderr(), "still waiting for `{name}`, started {} s ago; Ctrl-C ends it", WAIT_NOTICE_DELAY.as_secs());
+            if waiting.recv_timeout(WAIT_NOTICE_DELAY)
+                == Err(std::sync::mpsc::RecvTimeoutError::Timeout)
+                && is_silent
+            {
+                let _ = writeln!(
+                    io::stderr(),
+                    "still waiting for `{name}`, started {} s ago; Ctrl-C ends it",
+                    WAIT_NOTICE_DELAY.as_secs()
+                );
             }
         });
         let mut printed = Vec::new();
-        let read = stdout.map_or(Ok(0), |stdout| stdout.take(LIMIT as u64 + 1).read_to_end(&mut printed));
+        let read =
+            stdout.map_or(Ok(0), |stdout| stdout.take(LIMIT as u64 + 1).read_to_end(&mut printed));
         let is_too_much = printed.len() > LIMIT;
         if is_too_much || read.is_err() {
             // The child may already have exited because its stdout was closed.
@@ -57,7 +66,8 @@ pub fn finished(mut child: Child, name: &str) -> io::Result<Output> {
     })
 }
 
-/// Returns the first `MAX_STDERR_BYTES` bytes of a stream, and drains the rest so that the writer does not block.
+/// Returns the first `MAX_STDERR_BYTES` bytes of a stream, and drains the rest so that the writer
+/// does not block.
 fn kept(stream: Option<impl Read>) -> Vec<u8> {
     let mut kept = Vec::new();
     if let Some(mut stream) = stream {
@@ -78,7 +88,10 @@ mod tests {
     #[test]
     fn programs_are_read_to_their_end() {
         let output = shell("echo out; echo err >&2; exit 3").unwrap();
-        assert_eq!((output.stdout.as_slice(), output.stderr.as_slice(), output.status.code()), (&b"out\n"[..], &b"err\n"[..], Some(3)));
+        assert_eq!(
+            (output.stdout.as_slice(), output.stderr.as_slice(), output.status.code()),
+            (&b"out\n"[..], &b"err\n"[..], Some(3))
+        );
         let much = shell("head -c 3000000 /dev/zero >&2; echo done").unwrap();
         assert_eq!((much.stdout.as_slice(), much.stderr.len()), (&b"done\n"[..], MAX_STDERR_BYTES));
     }

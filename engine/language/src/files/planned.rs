@@ -50,7 +50,8 @@ pub enum Found {
     Open(String),
 }
 
-static PLANNED: RwLock<Planned> = RwLock::new(Planned { paths: BTreeMap::new(), makers: Vec::new() });
+static PLANNED: RwLock<Planned> =
+    RwLock::new(Planned { paths: BTreeMap::new(), makers: Vec::new() });
 
 // A poisoned lock is safe to use, because every change is a single insertion.
 fn read() -> RwLockReadGuard<'static, Planned> {
@@ -63,7 +64,8 @@ fn write() -> RwLockWriteGuard<'static, Planned> {
 
 /// Returns the path absolute and normalised, without resolving links.
 fn absolute_path(path: &Path) -> PathBuf {
-    std::path::absolute(path).map_or_else(|_| path.to_path_buf(), |path| path.components().collect())
+    std::path::absolute(path)
+        .map_or_else(|_| path.to_path_buf(), |path| path.components().collect())
 }
 
 /// Clears all planned changes of local files, for a new run.
@@ -78,7 +80,11 @@ pub fn file(path: &Path, content: Vec<u8>, secret: bool) {
 
 /// Records that a task creates a file whose content is stored elsewhere. Most such files are never
 /// read, so `content` is called lazily.
-pub fn file_from(path: &Path, content: impl Fn() -> io::Result<Vec<u8>> + Send + Sync + 'static, secret: bool) {
+pub fn file_from(
+    path: &Path,
+    content: impl Fn() -> io::Result<Vec<u8>> + Send + Sync + 'static,
+    secret: bool,
+) {
     write().paths.insert(absolute_path(path), State::File { content: Box::new(content), secret });
 }
 
@@ -101,13 +107,14 @@ pub fn leave_open(path: &Path, what: &str) {
     write().paths.insert(absolute_path(path), State::Open(what.to_owned()));
 }
 
-/// Records that a task called `name`, with the arguments `words`, would run and may create any local file.
+/// Records that a task called `name`, with the arguments `words`, would run and may create any
+/// local file.
 pub fn may_make(name: &str, words: &str) {
     write().makers.push(PossibleCreator { name: name.to_owned(), words: words.to_owned() });
 }
 
-/// Returns the first of the paths that exists once the planned changes are made, or `Open` if only apply can tell. With `file`, only
-/// regular files count.
+/// Returns the first of the paths that exists once the planned changes are made, or `Open` if only
+/// apply can tell. With `file`, only regular files count.
 pub fn first(paths: impl IntoIterator<Item = PathBuf>, file: bool) -> Found {
     let planned = read();
     let mut missing = Vec::new();
@@ -119,12 +126,21 @@ pub fn first(paths: impl IntoIterator<Item = PathBuf>, file: bool) -> Found {
     }
     // None of the paths exists. Any earlier task may have created one, unless one was removed after
     // the last such task.
-    let last = planned.makers.last().filter(|_| !missing.is_empty() && !missing.iter().any(|path| planned.is_gone(path)));
-    last.map_or(Found::Missing, |maker| Found::Open(format!("{}, which {} may make", missing[missing.len() - 1].display(), maker.name)))
+    let last = planned
+        .makers
+        .last()
+        .filter(|_| !missing.is_empty() && !missing.iter().any(|path| planned.is_gone(path)));
+    last.map_or(Found::Missing, |maker| {
+        Found::Open(format!(
+            "{}, which {} may make",
+            missing[missing.len() - 1].display(),
+            maker.name
+        ))
+    })
 }
 
-/// Returns whether a path exists once the planned changes are made; with `file`, only a regular file counts. A missing path is `Open` only
-/// if a task recorded by `may_make` mentions its name.
+/// Returns whether a path exists once the planned changes are made; with `file`, only a regular
+/// file counts. A missing path is `Open` only if a task recorded by `may_make` mentions its name.
 pub fn at(path: &Path, file: bool) -> Found {
     read().at(path, file)
 }
@@ -152,23 +168,41 @@ pub(crate) fn is_affected(path: &Path) -> bool {
 ///
 /// # Errors
 /// The result is unknown until apply. The error gives the reason.
-pub fn matching(pattern: &Path, found: Vec<PathBuf>, fits: &dyn Fn(&str) -> bool) -> Result<Vec<PathBuf>, String> {
+pub fn matching(
+    pattern: &Path,
+    found: Vec<PathBuf>,
+    fits: &dyn Fn(&str) -> bool,
+) -> Result<Vec<PathBuf>, String> {
     let planned = read();
     if planned.paths.is_empty() && planned.makers.is_empty() {
         return Ok(found);
     }
-    let mut files: Vec<PathBuf> = found.into_iter().filter(|path| !matches!(planned.at(path, true), Found::Missing)).collect();
+    let mut files: Vec<PathBuf> = found
+        .into_iter()
+        .filter(|path| !matches!(planned.at(path, true), Found::Missing))
+        .collect();
     for (path, state) in planned.paths.iter().filter(|(path, _)| fits(&path.to_string_lossy())) {
         match state {
-            State::Open(what) => return Err(format!("{}, which depends on {what}", path.display())),
-            State::File { .. } if !files.iter().any(|file| absolute_path(file) == *path) => files.push(path.clone()),
+            State::Open(what) => {
+                return Err(format!("{}, which depends on {what}", path.display()));
+            }
+            State::File { .. } if !files.iter().any(|file| absolute_path(file) == *path) => {
+                files.push(path.clone())
+            }
             _ => {}
         }
     }
     files.sort();
-    let folder = absolute_path(pattern).parent().and_then(Path::file_name).unwrap_or_default().to_string_lossy().into_owned();
+    let folder = absolute_path(pattern)
+        .parent()
+        .and_then(Path::file_name)
+        .unwrap_or_default()
+        .to_string_lossy()
+        .into_owned();
     match planned.makers.iter().find(|maker| !folder.is_empty() && maker.words.contains(&folder)) {
-        Some(maker) if files.is_empty() => Err(format!("{}, which {} may make", pattern.display(), maker.name)),
+        Some(maker) if files.is_empty() => {
+            Err(format!("{}, which {} may make", pattern.display(), maker.name))
+        }
         _ => Ok(files),
     }
 }
@@ -191,8 +225,8 @@ pub fn content(path: &Path) -> io::Result<Option<(Vec<u8>, bool)>> {
 }
 
 impl Planned {
-    /// Returns the planned state of a path, or of its nearest ancestor whose state is not `Folder`. The flag is true if the state is the
-    /// path's own.
+    /// Returns the planned state of a path, or of its nearest ancestor whose state is not `Folder`.
+    /// The flag is true if the state is the path's own.
     fn nearest(&self, path: &Path) -> Option<(bool, &State)> {
         path.ancestors().enumerate().find_map(|(depth, at)| match self.paths.get(at)? {
             State::Folder if depth > 0 => None,
@@ -205,8 +239,8 @@ impl Planned {
         matches!(self.nearest(&absolute_path(path)), Some((_, State::Gone(makers))) if *makers == self.makers.len())
     }
 
-    /// Returns whether a path exists once the planned changes are made, or `Open` if only apply can tell. With `file`, only a regular file
-    /// counts.
+    /// Returns whether a path exists once the planned changes are made, or `Open` if only apply can
+    /// tell. With `file`, only a regular file counts.
     fn at(&self, path: &Path, file: bool) -> Found {
         let is_there = || if file { path.is_file() } else { path.exists() };
         if self.paths.is_empty() && self.makers.is_empty() {
@@ -215,15 +249,21 @@ impl Planned {
         let full = absolute_path(path);
         let since = match self.nearest(&full) {
             Some((true, State::File { .. })) => return Found::There(path.to_path_buf()),
-            Some((true, State::Folder)) => return if file { Found::Missing } else { Found::There(path.to_path_buf()) },
-            Some((_, State::Open(what))) => return Found::Open(format!("{}, which depends on {what}", path.display())),
+            Some((true, State::Folder)) => {
+                return if file { Found::Missing } else { Found::There(path.to_path_buf()) };
+            }
+            Some((_, State::Open(what))) => {
+                return Found::Open(format!("{}, which depends on {what}", path.display()));
+            }
             Some((_, State::Gone(makers))) => *makers,
             _ if is_there() => return Found::There(path.to_path_buf()),
             _ => 0,
         };
         let name = full.file_name().unwrap_or_default().to_string_lossy();
         let maker = self.makers.iter().skip(since).find(|maker| maker.words.contains(&*name));
-        maker.map_or(Found::Missing, |maker| Found::Open(format!("{}, which {} may make", path.display(), maker.name)))
+        maker.map_or(Found::Missing, |maker| {
+            Found::Open(format!("{}, which {} may make", path.display(), maker.name))
+        })
     }
 }
 
@@ -236,7 +276,8 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let at = |name: &str| folder.path().join(name);
         std::fs::write(at("old"), "old").unwrap();
-        let is_open = |found: Found, by: &str| matches!(&found, Found::Open(why) if why.contains(by));
+        let is_open =
+            |found: Found, by: &str| matches!(&found, Found::Open(why) if why.contains(by));
         assert_eq!(first([at("new"), at("old")], true), Found::There(at("old")));
         assert_eq!(first([at("new")], true), Found::Missing);
         file(&at("new"), b"new".to_vec(), false);
@@ -247,7 +288,10 @@ mod tests {
         assert!(content(&at("old")).is_err());
         assert_eq!(super::at(&at("old"), true), Found::Missing);
         may_make("the task `Generate`", "generate --to other");
-        assert!(is_open(super::at(&at("other"), true), "Generate") && super::at(&at("old"), true) == Found::Missing);
+        assert!(
+            is_open(super::at(&at("other"), true), "Generate")
+                && super::at(&at("old"), true) == Found::Missing
+        );
         assert!(is_open(first([at("old")], true), "Generate"), "a program may make any file");
         gone(&at("other"));
         assert_eq!(first([at("other")], true), Found::Missing, "it was removed after that");

@@ -27,17 +27,31 @@ impl Project {
     /// Returns the project for these playbooks. Its name is the repository name followed by each
     /// playbook's path in the repository.
     pub fn of(playbooks: &[PathBuf]) -> Project {
-        let standing: Vec<PlaybookLocation> = playbooks.iter().map(|playbook| PlaybookLocation::of(playbook)).collect();
-        let named = |name: &dyn Fn(&PlaybookLocation) -> String| standing.iter().map(name).collect::<Vec<_>>().join(" ");
+        let standing: Vec<PlaybookLocation> =
+            playbooks.iter().map(|playbook| PlaybookLocation::of(playbook)).collect();
+        let named = |name: &dyn Fn(&PlaybookLocation) -> String| {
+            standing.iter().map(name).collect::<Vec<_>>().join(" ")
+        };
         let by_folder = named(&|one| format!("{}{}", one.folder, one.path));
         if standing.iter().any(|one| one.name.is_none()) {
-            let roots = standing.iter().map(|one| one.root.display().to_string()).collect::<Vec<_>>().join("\n");
+            let roots = standing
+                .iter()
+                .map(|one| one.root.display().to_string())
+                .collect::<Vec<_>>()
+                .join("\n");
             let text = format!("{}\n{roots}", rustix::system::uname().nodename().to_string_lossy());
             let clone = host::formats::digest::content(text.as_bytes()).chars().take(16).collect();
             return Project { name: by_folder, formerly: Vec::new(), clone: Some(clone) };
         }
-        let name = named(&|one| format!("{}/{}", one.name.as_deref().unwrap_or_default(), one.path));
-        let last = |one: &PlaybookLocation| one.name.as_deref().and_then(|name| name.rsplit('/').next()).unwrap_or_default().to_owned();
+        let name =
+            named(&|one| format!("{}/{}", one.name.as_deref().unwrap_or_default(), one.path));
+        let last = |one: &PlaybookLocation| {
+            one.name
+                .as_deref()
+                .and_then(|name| name.rsplit('/').next())
+                .unwrap_or_default()
+                .to_owned()
+        };
         let mut formerly = vec![by_folder, named(&|one| format!("{}/{}", last(one), one.path))];
         formerly.dedup();
         formerly.retain(|other| *other != name);
@@ -74,23 +88,36 @@ impl PlaybookLocation {
         let path = playbook.canonicalize().unwrap_or_else(|_| playbook.to_owned());
         let repository = path.parent().and_then(super::checkout::repository);
         let root = repository.or_else(|| path.parent()).unwrap_or(Path::new("")).to_owned();
-        let folder = root.file_name().map(|name| format!("{}/", name.to_string_lossy())).unwrap_or_default();
+        let folder =
+            root.file_name().map(|name| format!("{}/", name.to_string_lossy())).unwrap_or_default();
         let name = repository.and_then(|root| name_from_file(root).or_else(|| remote(root)));
-        PlaybookLocation { folder, path: path.strip_prefix(&root).unwrap_or(&path).display().to_string(), name, root }
+        PlaybookLocation {
+            folder,
+            path: path.strip_prefix(&root).unwrap_or(&path).display().to_string(),
+            name,
+            root,
+        }
     }
 }
 
-/// Returns the project name in the repository's `.engine-project`: its first line that is neither empty nor a comment.
+/// Returns the project name in the repository's `.engine-project`: its first line that is neither
+/// empty nor a comment.
 fn name_from_file(root: &Path) -> Option<String> {
     let text = std::fs::read_to_string(root.join(NAME_FILE)).ok()?;
-    text.lines().map(str::trim).find(|line| !line.is_empty() && !line.starts_with('#')).map(str::to_owned)
+    text.lines()
+        .map(str::trim)
+        .find(|line| !line.is_empty() && !line.starts_with('#'))
+        .map(str::to_owned)
 }
 
 /// Returns the normalised URL of the `origin` remote, or else of the only remote.
 fn remote(root: &Path) -> Option<String> {
     let config = std::fs::read_to_string(git_folders(root)?.common.join("config")).ok()?;
     let remotes = remotes(&config);
-    let url = remotes.iter().find(|(name, _)| name == "origin").or_else(|| remotes.first().filter(|_| remotes.len() == 1));
+    let url = remotes
+        .iter()
+        .find(|(name, _)| name == "origin")
+        .or_else(|| remotes.first().filter(|_| remotes.len() == 1));
     url.and_then(|(_, url)| normalise_git_url(url))
 }
 
@@ -98,13 +125,22 @@ fn remote(root: &Path) -> Option<String> {
 pub fn commit(folder: &Path) -> Option<String> {
     let GitFolders { own, common } = git_folders(super::checkout::repository(folder)?)?;
     let head = std::fs::read_to_string(own.join("HEAD")).ok()?;
-    let Some(branch) = head.trim().strip_prefix("ref: ") else { return Some(head.trim().to_owned()) };
+    let Some(branch) = head.trim().strip_prefix("ref: ") else {
+        return Some(head.trim().to_owned());
+    };
     // Git moves inactive branches into `packed-refs`.
     let packed = || {
         let all = std::fs::read_to_string(common.join("packed-refs")).ok()?;
-        all.lines().find_map(|line| line.split_once(' ').filter(|(_, name)| *name == branch).map(|(commit, _)| commit.to_owned()))
+        all.lines().find_map(|line| {
+            line.split_once(' ')
+                .filter(|(_, name)| *name == branch)
+                .map(|(commit, _)| commit.to_owned())
+        })
     };
-    std::fs::read_to_string(common.join(branch)).ok().map(|commit| commit.trim().to_owned()).or_else(packed)
+    std::fs::read_to_string(common.join(branch))
+        .ok()
+        .map(|commit| commit.trim().to_owned())
+        .or_else(packed)
 }
 
 /// A checkout's own git directory, and the common directory that it shares with other worktrees.
@@ -144,7 +180,8 @@ fn remotes(config: &str) -> Vec<(String, String)> {
     all
 }
 
-/// Normalises a git URL to `host/path`, dropping the scheme, credentials, port and `.git`; `None` if it has no path.
+/// Normalises a git URL to `host/path`, dropping the scheme, credentials, port and `.git`; `None`
+/// if it has no path.
 fn normalise_git_url(url: &str) -> Option<String> {
     let url = url.split(['?', '#']).next().unwrap_or_default();
     let (host, path) = match url.split_once("://") {
@@ -153,7 +190,8 @@ fn normalise_git_url(url: &str) -> Option<String> {
             let (host, path) = rest.split_once('/').unwrap_or((rest, ""));
             let host = host.rsplit('@').next().unwrap_or_default();
             // An IPv6 address also contains colons.
-            let port = host.rsplit_once(':').filter(|(_, port)| port.chars().all(|c| c.is_ascii_digit()));
+            let port =
+                host.rsplit_once(':').filter(|(_, port)| port.chars().all(|c| c.is_ascii_digit()));
             (port.map_or(host, |(host, _)| host), path)
         }
         // The scp-like syntax `user@host:path`. A local path has a slash before any colon.
@@ -166,7 +204,8 @@ fn normalise_git_url(url: &str) -> Option<String> {
     let path = path.strip_suffix("/.").unwrap_or(path);
     let path = path.strip_suffix(".git").unwrap_or(path).trim_end_matches('/');
     let path = if host.is_empty() { path } else { path.trim_start_matches('/') };
-    let name = if host.is_empty() { path.to_owned() } else { format!("{}/{path}", host.to_lowercase()) };
+    let name =
+        if host.is_empty() { path.to_owned() } else { format!("{}/{path}", host.to_lowercase()) };
     Some(name).filter(|_| !path.is_empty())
 }
 
@@ -191,7 +230,10 @@ mod tests {
         for url in ["/srv/git/shop.git", "file:///srv/git/shop"] {
             assert_eq!(normalise_git_url(url).as_deref(), Some("/srv/git/shop"), "{url}");
         }
-        assert_eq!(normalise_git_url("ssh://git@[2001:db8::1]:2222/org/shop").as_deref(), Some("[2001:db8::1]/org/shop"));
+        assert_eq!(
+            normalise_git_url("ssh://git@[2001:db8::1]:2222/org/shop").as_deref(),
+            Some("[2001:db8::1]/org/shop")
+        );
         assert_eq!(normalise_git_url("ssh://host"), None);
     }
 
@@ -200,7 +242,12 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let git = |words: &[&str]| {
             let mut line = std::process::Command::new("git");
-            let run = line.current_dir(dir.path()).args(["-c", "user.name=me", "-c", "user.email=me@here"]).args(words).output().unwrap();
+            let run = line
+                .current_dir(dir.path())
+                .args(["-c", "user.name=me", "-c", "user.email=me@here"])
+                .args(words)
+                .output()
+                .unwrap();
             assert!(run.status.success(), "{words:?}: {}", String::from_utf8_lossy(&run.stderr));
             String::from_utf8(run.stdout).unwrap().trim().to_owned()
         };
@@ -232,21 +279,28 @@ mod tests {
             std::fs::write(root.join("plays/site.yaml"), "").unwrap();
             Project::of(&[root.join("plays/site.yaml")])
         };
-        let ssh =
-            "[core]\n\tbare = false\n[remote \"fork\"]\n\turl = x:y\n[remote \"origin\"]\n\turl = git@host:org/shop.git\n\tfetch = +refs\n";
+        let ssh = "[core]\n\tbare = false\n[remote \"fork\"]\n\turl = x:y\n[remote \"origin\"]\n\turl = git@host:org/shop.git\n\tfetch = +refs\n";
         let one = clone("job-1", ssh);
-        let other = clone("job-2", "[remote \"origin\"]\n\turl = https://me:secret@host/org/shop\n");
+        let other =
+            clone("job-2", "[remote \"origin\"]\n\turl = https://me:secret@host/org/shop\n");
         assert_eq!((one.name.as_str(), &one.clone), ("host/org/shop/plays/site.yaml", &None));
         assert_eq!(one.name, other.name);
         assert_eq!(one.formerly, ["job-1/plays/site.yaml", "shop/plays/site.yaml"]);
 
         let unnamed = clone("src", "[core]\n");
         let elsewhere = clone("other/src", "[core]\n");
-        assert_eq!((&unnamed.name, &unnamed.formerly), (&"src/plays/site.yaml".to_owned(), &Vec::new()));
+        assert_eq!(
+            (&unnamed.name, &unnamed.formerly),
+            (&"src/plays/site.yaml".to_owned(), &Vec::new())
+        );
         assert_eq!(unnamed.name, elsewhere.name);
         assert!(unnamed.clone.is_some() && unnamed.clone != elsewhere.clone);
-        std::fs::write(dir.path().join("src").join(NAME_FILE), "# what hosts call it\nmail\n").unwrap();
-        assert_eq!(Project::of(&[dir.path().join("src/plays/site.yaml")]).name, "mail/plays/site.yaml");
+        std::fs::write(dir.path().join("src").join(NAME_FILE), "# what hosts call it\nmail\n")
+            .unwrap();
+        assert_eq!(
+            Project::of(&[dir.path().join("src/plays/site.yaml")]).name,
+            "mail/plays/site.yaml"
+        );
     }
 
     #[test]
@@ -257,7 +311,11 @@ mod tests {
         std::fs::create_dir_all(at("side")).unwrap();
         std::fs::write(at("main/.git/config"), "[remote \"up\"]\nurl = host:shop\n").unwrap();
         std::fs::write(at("main/.git/worktrees/side/commondir"), "../..\n").unwrap();
-        std::fs::write(at("side/.git"), format!("gitdir: {}\n", at("main/.git/worktrees/side").display())).unwrap();
+        std::fs::write(
+            at("side/.git"),
+            format!("gitdir: {}\n", at("main/.git/worktrees/side").display()),
+        )
+        .unwrap();
         std::fs::write(at("side/site.yaml"), "").unwrap();
         assert_eq!(Project::of(&[at("side/site.yaml")]).name, "host/shop/site.yaml");
     }

@@ -33,7 +33,8 @@ impl Source {
 pub fn listed(paths: &[PathBuf]) -> String {
     let mut shown: Vec<String> = Vec::new();
     for path in paths {
-        let text = if path.as_os_str().is_empty() { ".".to_owned() } else { path.display().to_string() };
+        let text =
+            if path.as_os_str().is_empty() { ".".to_owned() } else { path.display().to_string() };
         if !shown.contains(&text) {
             shown.push(text);
         }
@@ -44,13 +45,18 @@ pub fn listed(paths: &[PathBuf]) -> String {
 /// Returns the most similar file name in a missing file's directory, for a "did you mean" hint.
 pub fn near(path: &Path) -> Option<String> {
     let folder = path.parent().filter(|f| !f.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let names: Vec<String> = fs::read_dir(folder).ok()?.flatten().map(|e| e.file_name().to_string_lossy().into_owned()).collect();
+    let names: Vec<String> = fs::read_dir(folder)
+        .ok()?
+        .flatten()
+        .map(|e| e.file_name().to_string_lossy().into_owned())
+        .collect();
     let stem = |name: &str| name.rsplit_once('.').map_or(name, |(stem, _)| stem).to_owned();
     let wrong = stem(&path.file_name()?.to_string_lossy());
     let stems: Vec<String> = names.iter().map(|name| stem(name)).collect();
     // Compare stems only: most files share an extension, which would make them all look similar.
     let nearest = stems.iter().find(|known| **known == wrong).map(String::as_str);
-    let nearest = nearest.or_else(|| modules::shared_arguments::nearest(&wrong, stems.iter().map(String::as_str)))?;
+    let nearest = nearest
+        .or_else(|| modules::shared_arguments::nearest(&wrong, stems.iter().map(String::as_str)))?;
     names.iter().zip(&stems).find(|(_, known)| *known == nearest).map(|(name, _)| name.clone())
 }
 
@@ -59,9 +65,13 @@ pub fn unreadable(path: &Path, error: &io::Error) -> Box<Diagnostic> {
     let shown = path.display();
     let diagnostic = match error.kind() {
         io::ErrorKind::NotFound => not_found_error(path),
-        io::ErrorKind::IsADirectory => Diagnostic::input(format!("`{shown}` is a folder, not a file")),
-        io::ErrorKind::PermissionDenied => Diagnostic::input(format!("no permission to read `{shown}`"))
-            .hint("check its owner and mode, and those of the folders above it"),
+        io::ErrorKind::IsADirectory => {
+            Diagnostic::input(format!("`{shown}` is a folder, not a file"))
+        }
+        io::ErrorKind::PermissionDenied => {
+            Diagnostic::input(format!("no permission to read `{shown}`"))
+                .hint("check its owner and mode, and those of the folders above it")
+        }
         _ => Diagnostic::input(format!("cannot read `{shown}`")).note(error.to_string()),
     };
     Box::new(diagnostic)
@@ -72,9 +82,11 @@ fn not_found_error(path: &Path) -> Diagnostic {
     let diagnostic = Diagnostic::input(format!("`{}` does not exist", path.display()));
     let folder = path.parent().filter(|f| !f.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let Ok(entries) = fs::read_dir(folder) else {
-        return diagnostic.note(format!("its folder `{}` does not exist or cannot be read", folder.display()));
+        return diagnostic
+            .note(format!("its folder `{}` does not exist or cannot be read", folder.display()));
     };
-    let names: Vec<String> = entries.flatten().map(|e| e.file_name().to_string_lossy().into_owned()).collect();
+    let names: Vec<String> =
+        entries.flatten().map(|e| e.file_name().to_string_lossy().into_owned()).collect();
     let wrong = path.file_name().map(|n| n.to_string_lossy().into_owned()).unwrap_or_default();
     diagnostic.nearest(&wrong, names.iter().map(String::as_str))
 }
@@ -86,17 +98,24 @@ fn encoding_error(path: &Path, error: &decode::Unreadable) -> Diagnostic {
     let (bytes, good) = match error {
         decode::Unreadable::Utf8(bytes, good) => (bytes, *good),
         decode::Unreadable::Marked(encoding) => {
-            return diagnostic.hint(format!("it looks like {encoding}, damaged or cut off; save it as UTF-8"));
+            return diagnostic
+                .hint(format!("it looks like {encoding}, damaged or cut off; save it as UTF-8"));
         }
     };
     if bytes.contains(&0) {
         return diagnostic.hint("it looks like a binary file");
     }
-    let (text, byte) = (String::from_utf8_lossy(&bytes[..good]), bytes.get(good).copied().unwrap_or_default());
+    let (text, byte) =
+        (String::from_utf8_lossy(&bytes[..good]), bytes.get(good).copied().unwrap_or_default());
     let count = |n: usize| u32::try_from(n).unwrap_or(0);
     let line = count(text.matches('\n').count()) + 1;
     let column = count(text.rsplit('\n').next().unwrap_or_default().chars().count()) + 1;
-    let place = Place { source: Source::new(path, String::from_utf8_lossy(bytes)), line, column, length: 1 };
+    let place = Place {
+        source: Source::new(path, String::from_utf8_lossy(bytes)),
+        line,
+        column,
+        length: 1,
+    };
     let hint = format!("save it as UTF-8, e.g. `iconv -f latin1 -t utf-8 {}`", path.display());
     diagnostic.at(&place).label(format!("the byte 0x{byte:02x}")).hint(hint)
 }
@@ -113,13 +132,21 @@ mod tests {
         fs::write(at("latin"), b"ok\nb\xe4r").unwrap();
         fs::write(at("wide"), b"\xff\xfea\0").unwrap();
         let source = Source::read(at("site.yaml")).unwrap();
-        assert_eq!((source.line(1), source.line(2), source.line(3), source.line(0)), (Some("a: 1"), Some("ä: 2"), None, None));
+        assert_eq!(
+            (source.line(1), source.line(2), source.line(3), source.line(0)),
+            (Some("a: 1"), Some("ä: 2"), None, None)
+        );
         let error = Source::read(at("site.yml")).unwrap_err();
         assert!(error.summary.ends_with("does not exist"), "{}", error.summary);
         assert_eq!(error.hints, ["did you mean `site.yaml`?"]);
         assert!(Source::read(at("no/site.yml")).unwrap_err().notes[0].contains("its folder"));
-        assert!(Source::read(folder.path()).unwrap_err().summary.ends_with("is a folder, not a file"));
-        assert_eq!(Source::read(at("latin")).unwrap_err().place.map(|p| (p.line, p.column)), Some((2, 2)));
+        assert!(
+            Source::read(folder.path()).unwrap_err().summary.ends_with("is a folder, not a file")
+        );
+        assert_eq!(
+            Source::read(at("latin")).unwrap_err().place.map(|p| (p.line, p.column)),
+            Some((2, 2))
+        );
         assert_eq!(Source::read(at("wide")).unwrap().text(), "a");
     }
 }

@@ -42,7 +42,9 @@ pub fn found(path: &Path) -> Result<(), Vec<Diagnostic>> {
         return Ok(());
     }
     let shown = path.display();
-    let error = Diagnostic::input(format!("`{shown}` was not named, and lies in a folder that anybody may write to"));
+    let error = Diagnostic::input(format!(
+        "`{shown}` was not named, and lies in a folder that anybody may write to"
+    ));
     Err(vec![
         error
             .note("somebody else may have put it there, or roles and variables beside it")
@@ -73,5 +75,9 @@ fn is_trusted(owner: u32) -> bool {
 fn user_name(user: u32) -> String {
     let users = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
     let is_it = |line: &&str| line.split(':').nth(2).is_some_and(|id| id.parse() == Ok(user));
-    users.lines().find(is_it).and_then(|line| line.split(':').next()).map_or_else(|| format!("user {user}"), str::to_owned)
+    users
+        .lines()
+        .find(is_it)
+        .and_then(|line| line.split(':').next())
+        .map_or_else(|| format!("user {user}"), str::to_owned)
 }

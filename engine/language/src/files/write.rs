@@ -20,7 +20,10 @@ pub fn shared(path: &Path, bytes: &[u8]) -> Result<()> {
 /// since log files are often symlinks; another user's is rejected.
 pub fn log(path: &Path) -> Result<File> {
     if is_others_link(path) {
-        return Err(std::io::Error::new(ErrorKind::PermissionDenied, "it is a link of another user's"));
+        return Err(std::io::Error::new(
+            ErrorKind::PermissionDenied,
+            "it is a link of another user's",
+        ));
     }
     OpenOptions::new().create(true).append(true).open(path)
 }
@@ -33,12 +36,20 @@ fn write(path: &Path, bytes: &[u8], mode: u32) -> Result<()> {
         return OpenOptions::new().write(true).open(path)?.write_all(bytes);
     }
     let folder = path.parent().filter(|p| !p.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let mut file = match tempfile::Builder::new().permissions(Permissions::from_mode(mode)).tempfile_in(folder) {
+    let mut file = match tempfile::Builder::new()
+        .permissions(Permissions::from_mode(mode))
+        .tempfile_in(folder)
+    {
         Ok(file) => file,
         // The directory is not writable but the file may be, so write in place.
         Err(error) if error.kind() == ErrorKind::PermissionDenied && path.is_file() => {
             let flags = rustix::fs::OFlags::NOFOLLOW.bits().cast_signed();
-            return OpenOptions::new().write(true).truncate(true).custom_flags(flags).open(path)?.write_all(bytes);
+            return OpenOptions::new()
+                .write(true)
+                .truncate(true)
+                .custom_flags(flags)
+                .open(path)?
+                .write_all(bytes);
         }
         Err(error) => return Err(error),
     };
@@ -60,7 +71,10 @@ mod tests {
             let _ = std::fs::remove_file(at("link"));
             std::os::unix::fs::symlink(at("mine"), at("link")).unwrap();
             write(&at("link"), b"report").unwrap();
-            assert_eq!((std::fs::read(at("mine")).unwrap(), std::fs::read(at("link")).unwrap()), (b"mine".to_vec(), b"report".to_vec()));
+            assert_eq!(
+                (std::fs::read(at("mine")).unwrap(), std::fs::read(at("link")).unwrap()),
+                (b"mine".to_vec(), b"report".to_vec())
+            );
         }
         let mode = |name: &str| std::fs::metadata(at(name)).unwrap().permissions().mode() & 0o077;
         private(&at("secret"), b"").unwrap();

@@ -30,7 +30,8 @@ impl Callbacks {
     /// # Errors
     /// Python cannot be run. A plugin that fails to load is only reported and skipped.
     pub fn start(near: &Path, given: &Json, hear: &mut dyn FnMut(Said<'_>)) -> Result<Callbacks> {
-        let helper = Helper::start(near).map_err(|trouble| Box::new(callback_error(trouble, near)))?;
+        let helper =
+            Helper::start(near).map_err(|trouble| Box::new(callback_error(trouble, near)))?;
         let mut callbacks = Callbacks { helper, near: near.to_path_buf() };
         callbacks.send(&json!(["plugins", "", given.to_string()]), hear)?;
         Ok(callbacks)
@@ -41,17 +42,28 @@ impl Callbacks {
     ///
     /// # Errors
     /// Python has exited.
-    pub fn tell(&mut self, event: &str, data: &Map<String, Json>, hear: &mut dyn FnMut(Said<'_>)) -> Result<()> {
+    pub fn tell(
+        &mut self,
+        event: &str,
+        data: &Map<String, Json>,
+        hear: &mut dyn FnMut(Said<'_>),
+    ) -> Result<()> {
         // Sent as a JSON string, because messages use a different encoding for dictionaries.
         let data = serde_json::to_string(data).unwrap_or_default();
         self.send(&json!(["event", event, data]), hear)
     }
 
-    /// Sends a message to the Python process and passes the plugins' output to `hear` until it replies.
+    /// Sends a message to the Python process and passes the plugins' output to `hear` until it
+    /// replies.
     fn send(&mut self, message: &Json, hear: &mut dyn FnMut(Said<'_>)) -> Result<()> {
-        self.helper.send(message).map_err(|trouble| Box::new(callback_error(trouble, &self.near)))?;
+        self.helper
+            .send(message)
+            .map_err(|trouble| Box::new(callback_error(trouble, &self.near)))?;
         loop {
-            let line = self.helper.line().map_err(|trouble| Box::new(callback_error(trouble, &self.near)))?;
+            let line = self
+                .helper
+                .line()
+                .map_err(|trouble| Box::new(callback_error(trouble, &self.near)))?;
             let said: Json = serde_json::from_str(&line).unwrap_or_default();
             let text = said[1].as_str().unwrap_or_default();
             match said[0].as_str() {
@@ -59,7 +71,12 @@ impl Callbacks {
                 Some("complain") => hear(Said::Complaint(text)),
                 Some("usual") => hear(Said::Usual),
                 Some("value") => return Ok(()),
-                _ => return Err(Box::new(callback_error(Trouble::Raised(text.to_owned(), None), &self.near))),
+                _ => {
+                    return Err(Box::new(callback_error(
+                        Trouble::Raised(text.to_owned(), None),
+                        &self.near,
+                    )));
+                }
             }
         }
     }
@@ -69,6 +86,8 @@ impl Callbacks {
 fn callback_error(trouble: Trouble, near: &Path) -> Diagnostic {
     match trouble {
         Trouble::NoPython(words) => without_python("a callback plugin", &words, near),
-        Trouble::Raised(words, _) => Diagnostic::new(Kind::System, "callback plugins failed").note(words),
+        Trouble::Raised(words, _) => {
+            Diagnostic::new(Kind::System, "callback plugins failed").note(words)
+        }
     }
 }

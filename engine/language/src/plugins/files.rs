@@ -22,8 +22,13 @@ struct Registry {
     texts: BTreeMap<PathBuf, Arc<str>>,
 }
 
-static REGISTRY: Mutex<Registry> =
-    Mutex::new(Registry { bases: Vec::new(), also: Vec::new(), generation: 0, listed: BTreeMap::new(), texts: BTreeMap::new() });
+static REGISTRY: Mutex<Registry> = Mutex::new(Registry {
+    bases: Vec::new(),
+    also: Vec::new(),
+    generation: 0,
+    listed: BTreeMap::new(),
+    texts: BTreeMap::new(),
+});
 
 /// Calls `f` with the locked, process-wide registry of plugin directories.
 fn known<T>(f: impl FnOnce(&mut Registry) -> T) -> T {
@@ -36,7 +41,8 @@ pub fn near(base: &Path) {
     let base = std::path::absolute(base).unwrap_or_else(|_| base.to_path_buf());
     known(|known| {
         if !known.bases.contains(&base) {
-            known.generation += usize::from(Kind::ALL.iter().any(|kind| base.join(folder(*kind)).is_dir()));
+            known.generation +=
+                usize::from(Kind::ALL.iter().any(|kind| base.join(folder(*kind)).is_dir()));
             known.bases.push(base);
         }
     });
@@ -85,7 +91,8 @@ pub(super) fn of(kind: Kind, name: &str, native: bool) -> Option<(Arc<Vec<PathBu
     let near = installed::folder_in_collection(&collection, &files, &beneath);
     let installed = || {
         let packages = installed::installed()?.package.parent()?;
-        let folder = packages.join("ansible_collections").join(namespace).join(parts[1]).join(&beneath);
+        let folder =
+            packages.join("ansible_collections").join(namespace).join(parts[1]).join(&beneath);
         folder.is_dir().then_some(folder)
     };
     let folder = near.or_else(|| if native { None } else { installed() })?;
@@ -101,11 +108,19 @@ fn files_on_search_path(kind: Kind) -> Arc<Vec<PathBuf>> {
         {
             return files.clone();
         }
-        let home = std::env::var_os("HOME").map(|home| PathBuf::from(home).join(".ansible/plugins").join(kind.word()));
-        let usual = home.into_iter().chain([Path::new("/usr/share/ansible/plugins").join(kind.word())]);
+        let home = std::env::var_os("HOME")
+            .map(|home| PathBuf::from(home).join(".ansible/plugins").join(kind.word()));
+        let usual =
+            home.into_iter().chain([Path::new("/usr/share/ansible/plugins").join(kind.word())]);
         let near = known.bases.iter().map(|base| base.join(folder(kind)));
-        let also = known.also.iter().filter(|(of, _)| *of == kind).map(|(_, folder)| folder.clone());
-        let files = Arc::new(near.chain(also).chain(usual).flat_map(|folder| python_files(&folder)).collect::<Vec<_>>());
+        let also =
+            known.also.iter().filter(|(of, _)| *of == kind).map(|(_, folder)| folder.clone());
+        let files = Arc::new(
+            near.chain(also)
+                .chain(usual)
+                .flat_map(|folder| python_files(&folder))
+                .collect::<Vec<_>>(),
+        );
         known.listed.insert(kind, (known.generation, files.clone()));
         files
     })
@@ -114,26 +129,40 @@ fn files_on_search_path(kind: Kind) -> Arc<Vec<PathBuf>> {
 /// Returns the Python files in a directory and its immediate subdirectories, sorted.
 fn python_files(folder: &Path) -> Vec<PathBuf> {
     let entries = |folder: &Path| -> Vec<PathBuf> {
-        let mut paths: Vec<PathBuf> = std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()).collect();
+        let mut paths: Vec<PathBuf> = std::fs::read_dir(folder)
+            .into_iter()
+            .flatten()
+            .flatten()
+            .map(|entry| entry.path())
+            .collect();
         paths.sort();
         paths
     };
-    let (folders, files): (Vec<_>, Vec<_>) = entries(folder).into_iter().partition(|path| path.is_dir());
+    let (folders, files): (Vec<_>, Vec<_>) =
+        entries(folder).into_iter().partition(|path| path.is_dir());
     let all = files.into_iter().chain(folders.iter().flat_map(|folder| entries(folder)));
-    all.filter(|path| path.extension().is_some_and(|ending| ending == "py") && path.file_stem().is_none_or(|stem| stem != "__init__"))
-        .collect()
+    all.filter(|path| {
+        path.extension().is_some_and(|ending| ending == "py")
+            && path.file_stem().is_none_or(|stem| stem != "__init__")
+    })
+    .collect()
 }
 
-/// Returns true if a file contains the name as a quoted string or keyword argument, as any file that defines a filter of this name must.
+/// Returns true if a file contains the name as a quoted string or keyword argument, as any file
+/// that defines a filter of this name must.
 pub(super) fn mentions(path: &Path, name: &str) -> bool {
     let text = known(|known| known.texts.get(path).cloned()).unwrap_or_else(|| {
-        let text: Arc<str> = String::from_utf8_lossy(&std::fs::read(path).unwrap_or_default()).into();
+        let text: Arc<str> =
+            String::from_utf8_lossy(&std::fs::read(path).unwrap_or_default()).into();
         known(|known| known.texts.insert(path.to_path_buf(), text.clone()));
         text
     });
     text.match_indices(name).any(|(at, _)| {
         let before = text[..at].chars().next_back();
         let after = text[at + name.len()..].trim_start_matches(' ').chars().next();
-        matches!((before, after), (Some('\''), Some('\'')) | (Some('"'), Some('"')) | (Some('(' | ' '), Some('=')))
+        matches!(
+            (before, after),
+            (Some('\''), Some('\'')) | (Some('"'), Some('"')) | (Some('(' | ' '), Some('='))
+        )
     })
 }

@@ -42,14 +42,24 @@ pub(super) fn said(line: &str) -> Option<Answer> {
     let list = |at: usize| parts.get(at).and_then(Value::as_list).unwrap_or_default().to_vec();
     Some(match (text(0)?.as_str(), text(1).as_deref()) {
         ("value", _) => Answer::Value(parts.into_iter().nth(1)?),
-        ("error", words) => Answer::Error { words: words?.to_owned(), line: parts.get(2).and_then(Value::as_int) },
+        ("error", words) => {
+            Answer::Error { words: words?.to_owned(), line: parts.get(2).and_then(Value::as_int) }
+        }
         ("ask", Some("variable")) => Answer::Asks(Question::Variable(list(2))),
         ("ask", Some("names")) => Answer::Asks(Question::Names(list(2))),
         ("ask", Some("folders")) => Answer::Asks(Question::Folders(text(2)?)),
-        ("ask", Some("render")) => Answer::Asks(Question::Render(text(2)?, pairs(parts.get(3)?)?, pairs(parts.get(4)?)?)),
-        ("ask", Some("action")) => Answer::Asks(Question::Work(Work::Action(text(2)?), parts.get(3)?.as_map()?.clone())),
-        ("ask", Some("module")) => Answer::Asks(Question::Work(Work::Module(text(2)?), parts.get(3)?.as_map()?.clone())),
-        ("ask", Some("line")) => Answer::Asks(Question::Work(Work::Line, parts.get(2)?.as_map()?.clone())),
+        ("ask", Some("render")) => {
+            Answer::Asks(Question::Render(text(2)?, pairs(parts.get(3)?)?, pairs(parts.get(4)?)?))
+        }
+        ("ask", Some("action")) => {
+            Answer::Asks(Question::Work(Work::Action(text(2)?), parts.get(3)?.as_map()?.clone()))
+        }
+        ("ask", Some("module")) => {
+            Answer::Asks(Question::Work(Work::Module(text(2)?), parts.get(3)?.as_map()?.clone()))
+        }
+        ("ask", Some("line")) => {
+            Answer::Asks(Question::Work(Work::Line, parts.get(2)?.as_map()?.clone()))
+        }
         ("ask", Some(word)) => {
             let kind = Kind::ALL.into_iter().find(|kind| kind.word() == word)?;
             Answer::Asks(Question::Call(kind, text(2)?, list(3), pairs(parts.get(4)?)?))
@@ -63,11 +73,14 @@ fn pairs(value: &Value) -> Option<Vec<(String, Value)>> {
     Some(value.as_map()?.iter().map(|(name, value)| (name.to_string(), value.clone())).collect())
 }
 
-/// Encodes a value as JSON for Python, with secrets revealed, and dictionaries and non-finite floats as tagged objects.
+/// Encodes a value as JSON for Python, with secrets revealed, and dictionaries and non-finite
+/// floats as tagged objects.
 fn encoded(value: &Value) -> Json {
     match value.reveal() {
         Value::List(items) => items.iter().map(encoded).collect(),
-        Value::Map(map) => json!({"map": map.iter().map(|(key, value)| json!([encoded(key), encoded(value)])).collect::<Vec<_>>()}),
+        Value::Map(map) => {
+            json!({"map": map.iter().map(|(key, value)| json!([encoded(key), encoded(value)])).collect::<Vec<_>>()})
+        }
         Value::Float(number) if !number.is_finite() => json!({"float": number.to_string()}),
         plain => plain.to_json(),
     }
@@ -77,13 +90,20 @@ fn encoded(value: &Value) -> Json {
 fn decoded(json: &Json) -> Value {
     match json {
         Json::Array(items) => Value::list(items.iter().map(decoded)),
-        Json::Object(tagged) if tagged.contains_key("secret") => decoded(&tagged["secret"]).into_secret(),
-        Json::Object(tagged) => match (tagged.get("map").and_then(Json::as_array), tagged.get("float").and_then(Json::as_str)) {
+        Json::Object(tagged) if tagged.contains_key("secret") => {
+            decoded(&tagged["secret"]).into_secret()
+        }
+        Json::Object(tagged) => match (
+            tagged.get("map").and_then(Json::as_array),
+            tagged.get("float").and_then(Json::as_str),
+        ) {
             (Some(pairs), _) => {
                 let pair = |pair: &Json| Some((decoded(pair.get(0)?), decoded(pair.get(1)?)));
                 Value::from(pairs.iter().filter_map(pair).collect::<Map>())
             }
-            (None, number) => Value::Float(number.and_then(|text| text.parse().ok()).unwrap_or(f64::NAN)),
+            (None, number) => {
+                Value::Float(number.and_then(|text| text.parse().ok()).unwrap_or(f64::NAN))
+            }
         },
         plain => Value::from_json(plain),
     }
@@ -95,10 +115,16 @@ mod tests {
 
     #[test]
     fn values_keep_their_types() {
-        let map =
-            Map::from_iter([(Value::Int(1), Value::list([Value::Null, Value::Float(f64::INFINITY)])), ("a".into(), Value::Bool(true))]);
+        let map = Map::from_iter([
+            (Value::Int(1), Value::list([Value::Null, Value::Float(f64::INFINITY)])),
+            ("a".into(), Value::Bool(true)),
+        ]);
         let value = Value::from(map);
         assert_eq!(decoded(&encoded(&value)), value);
-        assert_eq!(encoded(&Value::str("x").into_secret()), json!("x"), "plugins see what secrets say");
+        assert_eq!(
+            encoded(&Value::str("x").into_secret()),
+            json!("x"),
+            "plugins see what secrets say"
+        );
     }
 }

@@ -36,7 +36,11 @@ thread_local! {
 /// Sends a request to the shared Python process, starting it if necessary, and returns the reply.
 /// `answers` handles the plugin's own requests in the meantime. The plugin file, `path`, is
 /// recorded as an input of the plan.
-pub(super) fn ask(request: &Json, path: &Path, answers: &mut Answers<'_>) -> Result<Value, Trouble> {
+pub(super) fn ask(
+    request: &Json,
+    path: &Path,
+    answers: &mut Answers<'_>,
+) -> Result<Value, Trouble> {
     // A saved plan is valid only with the plugins that it was made with.
     let _ = crate::files::inputs::read(path);
     if let Some(helper) = WAITING.take() {
@@ -57,7 +61,11 @@ static ACTION_POOL: Mutex<Vec<Helper>> = Mutex::new(Vec::new());
 
 /// Like `ask`, but uses a dedicated process from the pool, so that a slow action does not block
 /// other plugins.
-pub(super) fn ask_apart(request: &Json, path: &Path, answers: &mut Answers<'_>) -> Result<Value, Trouble> {
+pub(super) fn ask_apart(
+    request: &Json,
+    path: &Path,
+    answers: &mut Answers<'_>,
+) -> Result<Value, Trouble> {
     let _ = crate::files::inputs::read(path);
     let free = || ACTION_POOL.lock().unwrap_or_else(PoisonError::into_inner);
     let idle = free().pop();
@@ -71,18 +79,23 @@ pub(super) fn ask_apart(request: &Json, path: &Path, answers: &mut Answers<'_>) 
 impl Helper {
     /// Starts a Python helper process that can import the collections found from `near`.
     pub(super) fn start(near: &Path) -> Result<Helper, Trouble> {
-        let python = installed::installed().map_or_else(|| "python3".into(), |ansible| ansible.python.clone());
+        let python = installed::installed()
+            .map_or_else(|| "python3".into(), |ansible| ansible.python.clone());
         // `-B` avoids writing bytecode next to the user's files.
         let mut command = crate::python::code(&python, &["-B", "-W", "ignore"], BOOTSTRAP);
         command.args(installed::collections(near));
         // Use a separate process group so that the engine handles Ctrl-C. The helper and its
         // children exit with the engine.
         std::os::unix::process::CommandExt::process_group(&mut command, 0);
-        let failed = |e: std::io::Error| Trouble::NoPython(format!("cannot start `{}`: {e}", python.display()));
-        let mut process = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().map_err(failed)?;
+        let failed = |e: std::io::Error| {
+            Trouble::NoPython(format!("cannot start `{}`: {e}", python.display()))
+        };
+        let mut process =
+            command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().map_err(failed)?;
         match (process.stdin.take(), process.stdout.take()) {
             (Some(mut to), Some(from)) => {
-                let sources: Vec<_> = stand_ins::all().map(|(name, text)| (name, (text, is_package(name)))).collect();
+                let sources: Vec<_> =
+                    stand_ins::all().map(|(name, text)| (name, (text, is_package(name)))).collect();
                 writeln!(to, "{}", serde_json::json!([SCRIPT, sources])).map_err(failed)?;
                 Ok(Helper { process, to, from: BufReader::new(from) })
             }
@@ -91,13 +104,19 @@ impl Helper {
     }
 
     /// Sends a request and handles the plugin's own requests until the reply arrives.
-    fn talk(mut self, request: &Json, answers: &mut Answers<'_>) -> (Helper, Result<Value, Trouble>) {
+    fn talk(
+        mut self,
+        request: &Json,
+        answers: &mut Answers<'_>,
+    ) -> (Helper, Result<Value, Trouble>) {
         let mut heard = self.exchange(request);
         while let Ok(Answer::Asks(question)) = heard {
             WAITING.set(Some(self));
             let answer = answers(question);
             // Any nested call that took the process has put it back.
-            let Some(back) = WAITING.take() else { unreachable!("a thread that answers holds the process") };
+            let Some(back) = WAITING.take() else {
+                unreachable!("a thread that answers holds the process")
+            };
             self = back;
             heard = self.exchange(&messages::answer(&answer));
         }
@@ -114,7 +133,8 @@ impl Helper {
     fn exchange(&mut self, message: &Json) -> Result<Answer, Trouble> {
         self.send(message)?;
         let line = self.line()?;
-        messages::said(&line).ok_or_else(|| Trouble::NoPython(format!("it said `{}`", line.trim_end())))
+        messages::said(&line)
+            .ok_or_else(|| Trouble::NoPython(format!("it said `{}`", line.trim_end())))
     }
 
     /// Sends a line.

@@ -34,16 +34,27 @@ fn finds_and_runs_them() {
     near(dir.path());
     let none = &mut |_| Ok(None);
     assert_eq!(call(Kind::Filter, "twice", &[Value::Int(4)], none).unwrap(), Value::Int(8));
-    assert_eq!(call(Kind::Filter, "win_splitdrive", &["a".into()], none).unwrap().to_string(), "{1: ['a', [2]], 'n': None}");
-    assert_eq!(call(Kind::Test, "my.own.odd_one", &[Value::Int(3)], none).unwrap(), Value::Bool(true));
+    assert_eq!(
+        call(Kind::Filter, "win_splitdrive", &["a".into()], none).unwrap().to_string(),
+        "{1: ['a', [2]], 'n': None}"
+    );
+    assert_eq!(
+        call(Kind::Test, "my.own.odd_one", &[Value::Int(3)], none).unwrap(),
+        Value::Bool(true)
+    );
     let error = call(Kind::Filter, "boom", &[Value::Int(0)], none).unwrap_err();
     assert_eq!(
         (error.summary.as_str(), error.notes),
-        ("the filter `boom` failed: division by zero", vec![format!("it is in {}:9", path.display())])
+        (
+            "the filter `boom` failed: division by zero",
+            vec![format!("it is in {}:9", path.display())]
+        )
     );
     let mut answers = |question| match question {
         Question::Variable(path) if path == [Value::str("a")] => {
-            call(Kind::Filter, "twice", &[Value::Int(1)], &mut |_| Ok(None)).map(Some).map_err(|e| e.summary)
+            call(Kind::Filter, "twice", &[Value::Int(1)], &mut |_| Ok(None))
+                .map(Some)
+                .map_err(|e| e.summary)
         }
         _ => Ok(None),
     };

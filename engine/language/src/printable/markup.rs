@@ -33,7 +33,11 @@ pub mod markdown {
     /// Escapes a string as `words` does, for use inside HTML, where inline code needs `<code>`.
     pub fn within_html(text: &str) -> String {
         let text = line(text);
-        if may_autolink(&text) { format!("<code>{}</code>", escape_markup(&text)) } else { escape_markup(&text) }
+        if may_autolink(&text) {
+            format!("<code>{}</code>", escape_markup(&text))
+        } else {
+            escape_markup(&text)
+        }
     }
 
     /// Formats a string as escaped, single-line Markdown inline code.
@@ -50,14 +54,22 @@ pub mod markdown {
         format!("  {around}{language}\n{lines}  {around}\n")
     }
 
-    /// Returns true if a forge might turn part of the text into a mention, reference, link or emoji.
+    /// Returns true if a forge might turn part of the text into a mention, reference, link or
+    /// emoji.
     fn may_autolink(text: &str) -> bool {
-        let is_commit =
-            |word: &str| word.len() >= 7 && word.bytes().all(|b| b.is_ascii_hexdigit()) && !word.bytes().all(|b| b.is_ascii_digit());
-        text.contains(['@', '#', '!', '$', '%', '^']) || text.contains("www.") || text.contains("://") || {
-            // An emoji shortcode, such as `:tada:`.
-            text.matches(':').count() > 1 || text.split(|c: char| !c.is_ascii_alphanumeric()).any(is_commit)
-        }
+        let is_commit = |word: &str| {
+            word.len() >= 7
+                && word.bytes().all(|b| b.is_ascii_hexdigit())
+                && !word.bytes().all(|b| b.is_ascii_digit())
+        };
+        text.contains(['@', '#', '!', '$', '%', '^'])
+            || text.contains("www.")
+            || text.contains("://")
+            || {
+                // An emoji shortcode, such as `:tada:`.
+                text.matches(':').count() > 1
+                    || text.split(|c: char| !c.is_ascii_alphanumeric()).any(is_commit)
+            }
     }
 
     /// Wraps a string in enough backticks to make it inline code. An empty string becomes
@@ -70,7 +82,9 @@ pub mod markdown {
         let around = "`".repeat(longest_backtick_run(text) + 1);
         // Markdown strips one space from each end. The padding also separates the text's own
         // backticks from the delimiters.
-        let outer = text.starts_with('`') || text.ends_with('`') || text.starts_with(' ') && text.ends_with(' ') && !text.trim().is_empty();
+        let outer = text.starts_with('`')
+            || text.ends_with('`')
+            || text.starts_with(' ') && text.ends_with(' ') && !text.trim().is_empty();
         let space = if outer { " " } else { "" };
         format!("{around}{space}{text}{space}{around}")
     }
@@ -92,12 +106,16 @@ pub mod markdown {
                 '&' => out.push_str("&amp;"),
                 '<' => out.push_str("&lt;"),
                 '>' => out.push_str("&gt;"),
-                '*' | '_' | '`' | '[' | ']' | '|' | '~' | '#' | '@' | '\\' => drop(write!(out, "&#{};", u32::from(c))),
+                '*' | '_' | '`' | '[' | ']' | '|' | '~' | '#' | '@' | '\\' => {
+                    drop(write!(out, "&#{};", u32::from(c)))
+                }
                 // At the start of a line, these could begin a list, a heading underline or a code
                 // block.
                 '-' | '+' | '=' | '\t' | ' ' if at == 0 => drop(write!(out, "&#{};", u32::from(c))),
                 // `1.` also begins a list.
-                '.' | ')' if text[..at].bytes().all(|b| b.is_ascii_digit()) => drop(write!(out, "&#{};", u32::from(c))),
+                '.' | ')' if text[..at].bytes().all(|b| b.is_ascii_digit()) => {
+                    drop(write!(out, "&#{};", u32::from(c)))
+                }
                 c => out.push(c),
             }
         }

@@ -46,7 +46,8 @@ impl Zone {
 
     /// Formats the offset as `+0200`, with `separator` between hours, minutes and any seconds.
     fn offset_text(&self, separator: &str) -> String {
-        let (sign, seconds) = (if self.offset_seconds < 0 { '-' } else { '+' }, self.offset_seconds.abs());
+        let (sign, seconds) =
+            (if self.offset_seconds < 0 { '-' } else { '+' }, self.offset_seconds.abs());
         let text = format!("{sign}{:02}{separator}{:02}", seconds / 3600, seconds / 60 % 60);
         if seconds % 60 == 0 { text } else { format!("{text}{separator}{:02}", seconds % 60) }
     }
@@ -78,12 +79,16 @@ pub(crate) fn epoch_micros(clock: DateTime) -> i128 {
 
 /// The inverse of [`epoch_micros`]. Returns `None` outside Python's years, 1 to 9999.
 pub(crate) fn from_epoch_micros(micros: i128) -> Option<DateTime> {
-    EPOCH.checked_add(SignedDuration::from_micros(micros.try_into().ok()?)).ok().filter(|clock| clock.year() >= 1)
+    EPOCH
+        .checked_add(SignedDuration::from_micros(micros.try_into().ok()?))
+        .ok()
+        .filter(|clock| clock.year() >= 1)
 }
 
 /// Returns the Unix time of a datetime in microseconds. A naive datetime is local time.
 pub(crate) fn unix_micros(clock: DateTime, zone: Option<&Zone>) -> i128 {
-    epoch_micros(clock) - zone.map_or_else(|| local_zone::at_clock(clock).offset_micros(), Zone::offset_micros)
+    epoch_micros(clock)
+        - zone.map_or_else(|| local_zone::at_clock(clock).offset_micros(), Zone::offset_micros)
 }
 
 /// Returns the fraction of the second, in microseconds.
@@ -93,7 +98,11 @@ pub(crate) fn microsecond(time: Time) -> i32 {
 
 /// Splits a `timedelta` into its days, seconds and microseconds. Only the days can be negative.
 pub(crate) fn delta_parts(micros: i128) -> [i128; 3] {
-    [micros.div_euclid(MICROS_PER_DAY), micros.rem_euclid(MICROS_PER_DAY) / MICROS_PER_SECOND, micros.rem_euclid(MICROS_PER_SECOND)]
+    [
+        micros.div_euclid(MICROS_PER_DAY),
+        micros.rem_euclid(MICROS_PER_DAY) / MICROS_PER_SECOND,
+        micros.rem_euclid(MICROS_PER_SECOND),
+    ]
 }
 
 impl Temporal {
@@ -131,12 +140,14 @@ impl Temporal {
         }
     }
 
-    /// Returns a key that orders values as Python does. Values of different types, or a naive and an aware datetime, are never equal.
+    /// Returns a key that orders values as Python does. Values of different types, or a naive and
+    /// an aware datetime, are never equal.
     pub(crate) fn sort_key(&self) -> (i128, &'static str, bool) {
         (self.micros(), self.type_name(), self.zone().is_some())
     }
 
-    /// Implements `isoformat`. Returns `None` for an unknown `timespec`, and for the types without this method.
+    /// Implements `isoformat`. Returns `None` for an unknown `timespec`, and for the types without
+    /// this method.
     pub(crate) fn isoformat(&self, separator: &str, timespec: &str) -> Option<String> {
         let clock = self.clock()?;
         let length = match timespec {
@@ -153,7 +164,11 @@ impl Temporal {
         Some(match self {
             Temporal::Date(day) => day.to_string(),
             Temporal::Time(_) => time.into(),
-            _ => format!("{}{separator}{time}{}", clock.date(), self.zone().map(|zone| zone.offset_text(":")).unwrap_or_default()),
+            _ => format!(
+                "{}{separator}{time}{}",
+                clock.date(),
+                self.zone().map(|zone| zone.offset_text(":")).unwrap_or_default()
+            ),
         })
     }
 
@@ -170,12 +185,18 @@ impl Temporal {
             Temporal::Date(day) => of_date(*day),
             Temporal::Time(time) => of_time(*time),
             Temporal::DateTime(clock, zone) => {
-                let zone = zone.as_ref().map(|zone| format!(", tzinfo={}", zone.repr())).unwrap_or_default();
+                let zone = zone
+                    .as_ref()
+                    .map(|zone| format!(", tzinfo={}", zone.repr()))
+                    .unwrap_or_default();
                 format!("{}, {}{zone}", of_date(clock.date()), of_time(clock.time()))
             }
             Temporal::Delta(0) => "0".into(),
             Temporal::Delta(micros) => {
-                let parts = ["days", "seconds", "microseconds"].into_iter().zip(delta_parts(*micros)).filter(|(_, part)| *part != 0);
+                let parts = ["days", "seconds", "microseconds"]
+                    .into_iter()
+                    .zip(delta_parts(*micros))
+                    .filter(|(_, part)| *part != 0);
                 parts.map(|(name, part)| format!("{name}={part}")).collect::<Vec<_>>().join(", ")
             }
         };

@@ -12,7 +12,9 @@ pub(crate) fn order(a: &Value, b: &Value) -> Ordering {
     match (a, b) {
         (Value::Int(a), Value::Int(b)) => a.cmp(b),
         _ if let Some(ordering) = order_with_big_integer(a, b) => ordering,
-        _ if let (Some(a), Some(b)) = (Temporal::from_data(a), Temporal::from_data(b)) => a.sort_key().cmp(&b.sort_key()),
+        _ if let (Some(a), Some(b)) = (Temporal::from_data(a), Temporal::from_data(b)) => {
+            a.sort_key().cmp(&b.sort_key())
+        }
         (Value::Str(a), Value::Str(b)) => a.cmp(b),
         (Value::List(a), Value::List(b)) => {
             let first = a.iter().zip(b.iter()).map(|(x, y)| order(x, y)).find(|o| o.is_ne());
@@ -26,7 +28,8 @@ pub(crate) fn order(a: &Value, b: &Value) -> Ordering {
     }
 }
 
-/// Compares two numbers of which at least one is an integer beyond 64 bits. Returns `None` for any other pair.
+/// Compares two numbers of which at least one is an integer beyond 64 bits. Returns `None` for any
+/// other pair.
 fn order_with_big_integer(a: &Value, b: &Value) -> Option<Ordering> {
     let big = |value: &Value| value.as_big_integer()?.parse::<BigInt>().ok();
     let small = |value: &Value| BigInt::from_f64(number(value)?.clamp(f64::MIN, f64::MAX));

@@ -14,13 +14,18 @@ use std::cmp::Ordering;
 use std::fmt;
 use std::sync::Arc;
 
-/// Parses a plain YAML scalar that is a date, a timestamp or an integer beyond 64 bits. An invalid date stays a string.
+/// Parses a plain YAML scalar that is a date, a timestamp or an integer beyond 64 bits. An invalid
+/// date stays a string.
 pub(crate) fn exact(text: &str) -> JinjaValue {
     let digits = text.replace('_', "");
     // YAML 1.1 writes octal with a leading zero.
-    let is_octal =
-        digits.trim_start_matches(['+', '-']).strip_prefix('0').is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_digit()));
-    if let Some(Ok(integer)) = integers::parse(&digits, if is_octal { 8 } else { 0 }).map(integers::to_jinja) {
+    let is_octal = digits
+        .trim_start_matches(['+', '-'])
+        .strip_prefix('0')
+        .is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_digit()));
+    if let Some(Ok(integer)) =
+        integers::parse(&digits, if is_octal { 8 } else { 0 }).map(integers::to_jinja)
+    {
         return integer;
     }
     parse::timestamp(text).map_or_else(|| JinjaValue::from(text), JinjaValue::from_object)
@@ -57,7 +62,8 @@ pub(crate) fn seconds_to_micros(seconds: f64) -> Result<i128, Error> {
     if seconds.is_nan() || seconds.abs() > MAX_SECONDS {
         return Err(out_of_range());
     }
-    Ok(seconds.trunc() as i128 * MICROS_PER_SECOND + (seconds.fract() * 1e6).round_ties_even() as i128)
+    Ok(seconds.trunc() as i128 * MICROS_PER_SECOND
+        + (seconds.fract() * 1e6).round_ties_even() as i128)
 }
 
 pub(crate) fn out_of_range() -> Error {
@@ -80,7 +86,8 @@ impl Object for Temporal {
             return i64::try_from(delta_parts(micros)[index]).ok().map(JinjaValue::from);
         }
         let clock = self.clock()?;
-        let (has_date, has_time) = (!matches!(**self, Temporal::Time(_)), !matches!(**self, Temporal::Date(_)));
+        let (has_date, has_time) =
+            (!matches!(**self, Temporal::Time(_)), !matches!(**self, Temporal::Date(_)));
         Some(match name {
             "year" if has_date => clock.year().into(),
             "month" if has_date => clock.month().into(),
@@ -89,16 +96,26 @@ impl Object for Temporal {
             "minute" if has_time => clock.minute().into(),
             "second" if has_time => clock.second().into(),
             "microsecond" if has_time => microsecond(clock.time()).into(),
-            "tzinfo" if has_time => self.zone().cloned().map(Temporal::Zone).map(JinjaValue::from_object).into(),
+            "tzinfo" if has_time => {
+                self.zone().cloned().map(Temporal::Zone).map(JinjaValue::from_object).into()
+            }
             _ => return None,
         })
     }
 
-    fn call_method(self: &Arc<Self>, state: &mut State<'_, '_>, method: &str, args: &[JinjaValue]) -> Result<JinjaValue, Error> {
+    fn call_method(
+        self: &Arc<Self>,
+        state: &mut State<'_, '_>,
+        method: &str,
+        args: &[JinjaValue],
+    ) -> Result<JinjaValue, Error> {
         let (arguments,) = from_args(args)?;
         match methods::call(self, method, &Call::function(arguments)?) {
-            // Before ansible-core 2.19, a datetime in a variable was a string, and playbooks call string methods on it.
-            Err(error) if error.kind() == ErrorKind::UnknownMethod => JinjaValue::from(self.to_string()).call_method(state, method, args),
+            // Before ansible-core 2.19, a datetime in a variable was a string, and playbooks call
+            // string methods on it.
+            Err(error) if error.kind() == ErrorKind::UnknownMethod => {
+                JinjaValue::from(self.to_string()).call_method(state, method, args)
+            }
             result => result,
         }
     }

@@ -58,8 +58,11 @@ impl Environments {
     /// Returns the warnings that were recorded since the last call.
     pub(super) fn take_warnings(&self) -> Vec<Diagnostic> {
         let mut warnings = locks::lock(&self.warnings);
-        let new = warnings.iter_mut().filter_map(|(summary, is_taken)| (!std::mem::replace(is_taken, true)).then_some(summary));
-        new.map(|summary| Diagnostic::new(crate::diagnostic::Kind::Template, summary.clone())).collect()
+        let new = warnings.iter_mut().filter_map(|(summary, is_taken)| {
+            (!std::mem::replace(is_taken, true)).then_some(summary)
+        });
+        new.map(|summary| Diagnostic::new(crate::diagnostic::Kind::Template, summary.clone()))
+            .collect()
     }
 
     /// Checks the syntax of every template in a node, without rendering.
@@ -70,7 +73,9 @@ impl Environments {
         match node.data() {
             Data::Str(text) if is_template(text) => self.check_text(text, node.place()),
             Data::List(items) => items.iter().try_for_each(|item| self.check(item)),
-            Data::Map(pairs) => pairs.iter().try_for_each(|(key, value)| self.check(key).and_then(|()| self.check(value))),
+            Data::Map(pairs) => pairs
+                .iter()
+                .try_for_each(|(key, value)| self.check(key).and_then(|()| self.check(value))),
             _ => Ok(()),
         }
     }
@@ -81,15 +86,20 @@ impl Environments {
     /// It is a list or dictionary, or has a syntax error.
     pub(super) fn check_condition(&self, node: &Node) -> crate::diagnostic::Result<()> {
         match node.data() {
-            Data::Str(text) => condition::template(text).map_or(Ok(()), |template| self.check_text(&template, node.place())),
+            Data::Str(text) => condition::template(text)
+                .map_or(Ok(()), |template| self.check_text(&template, node.place())),
             Data::Map(_) | Data::List(_) => Err(Box::new(condition::no_condition(node))),
             _ => Ok(()),
         }
     }
 
     fn check_text(&self, text: &str, place: &Place) -> crate::diagnostic::Result<()> {
-        let read = Syntax::of(text)
-            .and_then(|(syntax, body, _)| self.for_syntax(&syntax)?.environment.get_template(&template_name::of_text(body)).map(|_| ()));
+        let read = Syntax::of(text).and_then(|(syntax, body, _)| {
+            self.for_syntax(&syntax)?
+                .environment
+                .get_template(&template_name::of_text(body))
+                .map(|_| ())
+        });
         read.map_err(|error| Box::new(unreadable(&error, place, None)))
     }
 
@@ -121,10 +131,19 @@ impl Engine for Environments {
         let loaded = self.for_syntax(syntax)?;
         let template = loaded.environment.get_template(name)?;
         // Only a loop or macro can repeat literal text enough to need an output limit.
-        if name.contains("{%") { limits::rendered(&template, names) } else { template.render(names) }
+        if name.contains("{%") {
+            limits::rendered(&template, names)
+        } else {
+            template.render(names)
+        }
     }
 
-    fn evaluate(&self, text: &str, place: &Place, frame: &Arc<Frame>) -> crate::diagnostic::Result<JinjaValue> {
+    fn evaluate(
+        &self,
+        text: &str,
+        place: &Place,
+        frame: &Arc<Frame>,
+    ) -> crate::diagnostic::Result<JinjaValue> {
         evaluate::evaluate(text, place, frame)
     }
 
@@ -159,10 +178,17 @@ impl Loaded {
         environment.set_formatter(printed::print);
         let outer_syntax = syntax.clone();
         environment.set_path_join_callback(move |name, parent| {
-            let (is_apart, name) = template_name::seeing(name).map_or((false, name), |name| (true, name));
-            match files::find(name, parent, &outer_syntax).map(|(path, text)| template_name::of_file(&path, &text)) {
+            let (is_apart, name) =
+                template_name::seeing(name).map_or((false, name), |name| (true, name));
+            match files::find(name, parent, &outer_syntax)
+                .map(|(path, text)| template_name::of_file(&path, &text))
+            {
                 Some(file) => {
-                    let file = if template_name::has_gaps(parent) { template_name::with_gaps(&file) } else { file };
+                    let file = if template_name::has_gaps(parent) {
+                        template_name::with_gaps(&file)
+                    } else {
+                        file
+                    };
                     Cow::Owned(if is_apart { template_name::apart(&file) } else { file })
                 }
                 None => Cow::Borrowed(name),
@@ -187,14 +213,16 @@ impl Loaded {
 
 /// Marks the names of files that are imported without context.
 fn imported(names: JinjaValue) -> JinjaValue {
-    let marked = |name: &JinjaValue| name.as_str().map(|name| JinjaValue::from(template_name::apart(name)));
+    let marked =
+        |name: &JinjaValue| name.as_str().map(|name| JinjaValue::from(template_name::apart(name)));
     match names.as_object().and_then(|_| names.try_iter().ok()) {
         Some(all) => all.map(|name| marked(&name).unwrap_or(name)).collect(),
         None => marked(&names).unwrap_or(names),
     }
 }
 
-/// Wraps a binary operator so that it returns a `Gap` operand (a placeholder in partial rendering) instead of computing.
+/// Wraps a binary operator so that it returns a `Gap` operand (a placeholder in partial rendering)
+/// instead of computing.
 fn operator(
     compute: fn(JinjaValue, JinjaValue) -> Result<JinjaValue, Error>,
 ) -> impl Fn(JinjaValue, JinjaValue) -> Result<JinjaValue, Error> + Send + Sync + 'static {
@@ -206,7 +234,8 @@ fn operator(
     }
 }
 
-/// Registers all filters, tests and globals, and the internal functions that rewritten templates call.
+/// Registers all filters, tests and globals, and the internal functions that rewritten templates
+/// call.
 fn add_functions(environment: &mut Environment<'static>) {
     environment.add_function(rewrite::FRESH, containers::fresh);
     environment.add_function(rewrite::ADD, operator(operators::add));
@@ -222,7 +251,9 @@ fn add_functions(environment: &mut Environment<'static>) {
     environment.add_function(rewrite::PREVIOUS_OPERAND, operators::previous_operand);
     environment.add_function(rewrite::SEARCHABLE, sequences::searchable);
     let ordering = |holds: fn(std::cmp::Ordering) -> bool| {
-        move |left: JinjaValue, right: JinjaValue| comparison::order(&left, &right).map(|order| order.is_some_and(holds))
+        move |left: JinjaValue, right: JinjaValue| {
+            comparison::order(&left, &right).map(|order| order.is_some_and(holds))
+        }
     };
     environment.add_function(rewrite::LESS, ordering(std::cmp::Ordering::is_lt));
     environment.add_function(rewrite::LESS_OR_EQUAL, ordering(std::cmp::Ordering::is_le));
@@ -233,7 +264,9 @@ fn add_functions(environment: &mut Environment<'static>) {
     environment.add_function(rewrite::MACRO, macros::wrap);
     environment.add_function(rewrite::BEGIN_CAPTURE, printed::begin_capture);
     environment.add_filter(rewrite::END_CAPTURE, printed::end_capture);
-    environment.add_filter(rewrite::NONE_AS_EMPTY, |value: JinjaValue| if value.is_none() { JinjaValue::from("") } else { value });
+    environment.add_filter(rewrite::NONE_AS_EMPTY, |value: JinjaValue| {
+        if value.is_none() { JinjaValue::from("") } else { value }
+    });
     environment.add_function(rewrite::IMPORTED, imported);
     environment.add_global(rewrite::FOREIGN, JinjaValue::from_object(ForeignNames));
     environment.add_global(rewrite::MISSING_ELSE, JinjaValue::from_object(MissingElse));

@@ -72,13 +72,16 @@ const STRING_FILTERS: &[&str] = &[
     "wordcount",
 ];
 /// Filters that convert any input except bytes to a string.
-const BYTES_FILTERS: &[&str] = &["b64encode", "checksum", "comment", "hash", "md5", "sha1", "to_uuid"];
+const BYTES_FILTERS: &[&str] =
+    &["b64encode", "checksum", "comment", "hash", "md5", "sha1", "to_uuid"];
 
 /// Returns true if the filter needs Python's `str` of this input. That cannot be derived from a
 /// `Value`, which has no tuples or bytes.
 fn takes_as_string(filter: &str, input: &JinjaValue) -> bool {
     match input.kind() {
-        ValueKind::Seq | ValueKind::Iterable | ValueKind::Map => STRING_FILTERS.contains(&filter) || BYTES_FILTERS.contains(&filter),
+        ValueKind::Seq | ValueKind::Iterable | ValueKind::Map => {
+            STRING_FILTERS.contains(&filter) || BYTES_FILTERS.contains(&filter)
+        }
         ValueKind::Bytes => STRING_FILTERS.contains(&filter),
         _ => false,
     }
@@ -99,42 +102,59 @@ fn failed(name: &str, error: Error) -> Error {
 pub(crate) fn add(environment: &mut Environment<'static>) {
     for (name, filter) in DATA_FILTERS.iter().flat_map(|t| t.iter()) {
         let filter = *filter;
-        environment.add_filter(*name, move |args: Rest<ValueOrKwargs>| -> Result<JinjaValue, Error> {
-            let call = Call::filter_defined(args)?;
-            if call.is_undefined() {
-                return Ok(ChainableUndefined::plain(call.value));
-            }
-            if let Some(gap) = gap(&call) {
-                return Ok(gap);
-            }
-            arguments::refuse_unknown(name, &call).map_err(|e| failed(name, e))?;
-            let value = argument(&call.value)?;
-            let value = if takes_as_string(name, &call.value) { Value::from(text_of(&call.value)?) } else { value };
-            let made = filter(&value, &call).map_err(|e| failed(name, e))?;
-            // If the result is a string, recompute it without the omitted values. Filters that pass
-            // `omit` through still do so.
-            let is_text = made.as_str().is_some_and(|text| text != OMIT);
-            let made = match &value {
-                Value::Str(text) if is_text && **text == *OMIT => filter(&Value::str(""), &call).map_err(|e| failed(name, e))?,
-                value if is_text && holds_omitted(value) => filter(&without_omitted(value.clone()), &call).map_err(|e| failed(name, e))?,
-                _ => made,
-            };
-            Ok(to_jinja(made))
-        });
+        environment.add_filter(
+            *name,
+            move |args: Rest<ValueOrKwargs>| -> Result<JinjaValue, Error> {
+                let call = Call::filter_defined(args)?;
+                if call.is_undefined() {
+                    return Ok(ChainableUndefined::plain(call.value));
+                }
+                if let Some(gap) = gap(&call) {
+                    return Ok(gap);
+                }
+                arguments::refuse_unknown(name, &call).map_err(|e| failed(name, e))?;
+                let value = argument(&call.value)?;
+                let value = if takes_as_string(name, &call.value) {
+                    Value::from(text_of(&call.value)?)
+                } else {
+                    value
+                };
+                let made = filter(&value, &call).map_err(|e| failed(name, e))?;
+                // If the result is a string, recompute it without the omitted values. Filters that pass
+                // `omit` through still do so.
+                let is_text = made.as_str().is_some_and(|text| text != OMIT);
+                let made = match &value {
+                    Value::Str(text) if is_text && **text == *OMIT => {
+                        filter(&Value::str(""), &call).map_err(|e| failed(name, e))?
+                    }
+                    value if is_text && holds_omitted(value) => {
+                        filter(&without_omitted(value.clone()), &call)
+                            .map_err(|e| failed(name, e))?
+                    }
+                    _ => made,
+                };
+                Ok(to_jinja(made))
+            },
+        );
     }
     for (name, filter) in VALUE_FILTERS.iter().flat_map(|t| t.iter()) {
         let filter = *filter;
         let defines = matches!(*name, "default" | "d" | "mandatory");
-        environment.add_filter(*name, move |state: &mut State<'_, '_>, args: Rest<ValueOrKwargs>| -> Result<JinjaValue, Error> {
-            let call = if defines { Call::filter(args)? } else { Call::filter_defined(args)? };
-            if call.is_undefined() && !defines {
-                return Ok(ChainableUndefined::plain(call.value));
-            }
-            if let Some(gap) = gap(&call) {
-                return Ok(gap);
-            }
-            arguments::refuse_unknown(name, &call).map_err(|e| failed(name, e))?;
-            filter(state, &call).map(ChainableUndefined::plain).map_err(|e| failed(name, e))
-        });
+        environment.add_filter(
+            *name,
+            move |state: &mut State<'_, '_>,
+                  args: Rest<ValueOrKwargs>|
+                  -> Result<JinjaValue, Error> {
+                let call = if defines { Call::filter(args)? } else { Call::filter_defined(args)? };
+                if call.is_undefined() && !defines {
+                    return Ok(ChainableUndefined::plain(call.value));
+                }
+                if let Some(gap) = gap(&call) {
+                    return Ok(gap);
+                }
+                arguments::refuse_unknown(name, &call).map_err(|e| failed(name, e))?;
+                filter(state, &call).map(ChainableUndefined::plain).map_err(|e| failed(name, e))
+            },
+        );
     }
 }

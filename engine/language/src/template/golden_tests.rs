@@ -48,8 +48,12 @@ struct Hosts(Vec<&'static str>);
 impl Scopes for Hosts {
     fn scope(&self, name: &str) -> Option<Arc<dyn Scope>> {
         self.0.contains(&name).then(|| {
-            let own = [("address", Value::from(format!("10.0.0.{}", name.len()))), ("fact", Value::unknown(format!("{name}.fact")))];
-            Arc::new(Names(own.map(|(k, v)| (k.to_owned(), Binding::Value(v))).into())) as Arc<dyn Scope>
+            let own = [
+                ("address", Value::from(format!("10.0.0.{}", name.len()))),
+                ("fact", Value::unknown(format!("{name}.fact"))),
+            ];
+            Arc::new(Names(own.map(|(k, v)| (k.to_owned(), Binding::Value(v))).into()))
+                as Arc<dyn Scope>
         })
     }
     fn names(&self) -> Vec<String> {
@@ -72,7 +76,8 @@ fn written(text: &str) -> Node {
 fn scope(text: &str) -> Arc<dyn Scope> {
     let node = yaml(text);
     let pairs = node.as_map().expect("is a dictionary").iter();
-    let mut names: IndexMap<String, Binding> = pairs.map(|(k, v)| (k.as_str().unwrap().to_owned(), Binding::Source(v.clone()))).collect();
+    let mut names: IndexMap<String, Binding> =
+        pairs.map(|(k, v)| (k.as_str().unwrap().to_owned(), Binding::Source(v.clone()))).collect();
     names.insert("hostvars".into(), Binding::Scopes(Arc::new(Hosts(vec!["a", "bb"]))));
     Arc::new(Names(names))
 }
@@ -106,7 +111,8 @@ fn message(e: &Diagnostic) -> String {
 
 #[test]
 fn templates_print_as_under_ansible() {
-    let cases: Vec<(String, String, String, String)> = serde_json::from_str(include_str!("golden_tests/cases.json")).unwrap();
+    let cases: Vec<(String, String, String, String)> =
+        serde_json::from_str(include_str!("golden_tests/cases.json")).unwrap();
     let context: serde_json::Value = serde_json::from_str(
         r#"{"nums":[1,2,3],"name":"bob","none_v":null,"yes_v":true,"d":{"a":1},
         "people":[{"n":"ann","g":"x","q":1},{"n":"bob","g":"y","q":2},{"n":"cy","g":"x","q":3}],
@@ -116,14 +122,19 @@ fn templates_print_as_under_ansible() {
     let mut wrong = Vec::new();
     for (name, template, kind, wanted) in &cases {
         let names = Value::from_json(&context);
-        let bindings = names.as_map().unwrap().iter().map(|(k, v)| (k.to_string(), Binding::Value(v.clone())));
+        let bindings =
+            names.as_map().unwrap().iter().map(|(k, v)| (k.to_string(), Binding::Value(v.clone())));
         let scope: Arc<dyn Scope> = Arc::new(Names(bindings.collect()));
         let got = Templates::new().text(template, &Place::nowhere("case"), &scope);
         match (&got, kind.as_str()) {
             (Ok(v), "ok") if v.to_string() == *wanted => {}
             (Err(_), "err") => {}
-            (Ok(v), _) => wrong.push(format!("{name}: {template}\n  wanted {wanted:?}\n  got    {:?}", v.to_string())),
-            (Err(e), _) => wrong.push(format!("{name}: {template}\n  wanted {wanted:?}\n  failed {}", message(e))),
+            (Ok(v), _) => wrong.push(format!(
+                "{name}: {template}\n  wanted {wanted:?}\n  got    {:?}",
+                v.to_string()
+            )),
+            (Err(e), _) => wrong
+                .push(format!("{name}: {template}\n  wanted {wanted:?}\n  failed {}", message(e))),
         }
     }
     assert!(wrong.is_empty(), "{} of {} differ:\n{}", wrong.len(), cases.len(), wrong.join("\n"));
@@ -165,7 +176,11 @@ fn what_depends_on_the_unknown_is_unknown() {
         "{{ 'x' ~ u }}",
     ];
     for text in unknown {
-        assert!(matches!(value(text, &unknowns()).unwrap(), Value::Unknown(_)), "{text}: {:?}", value(text, &unknowns()));
+        assert!(
+            matches!(value(text, &unknowns()).unwrap(), Value::Unknown(_)),
+            "{text}: {:?}",
+            value(text, &unknowns())
+        );
     }
 }
 
@@ -204,31 +219,46 @@ fn unknown_goes_no_higher_than_it_must() {
 
 #[test]
 fn variables_of_unknowns_are_unknown_each_time() {
-    let mut names: IndexMap<String, Binding> = [("u".to_owned(), Binding::Value(Value::unknown("u")))].into();
+    let mut names: IndexMap<String, Binding> =
+        [("u".to_owned(), Binding::Value(Value::unknown("u")))].into();
     names.insert("v".into(), Binding::Source(written("x{{ u }}")));
     let scope: Arc<dyn Scope> = Arc::new(Names(names));
-    let got = Templates::new().value(&yaml("['{{ v }}', '{{ v }}', '{{ v is defined }}']"), &scope).unwrap();
+    let got = Templates::new()
+        .value(&yaml("['{{ v }}', '{{ v }}', '{{ v is defined }}']"), &scope)
+        .unwrap();
     assert_eq!(got.to_string(), "[(known after apply), (known after apply), True]");
 }
 
 #[test]
 fn secrets_taint_what_they_touch() {
-    let scope =
-        data([("s", Value::str("pw").into_secret()), ("d", Value::map([("p", Value::str("pw").into_secret()), ("q", Value::Int(1))]))]);
-    for (text, secret) in
-        [("{{ s }}", true), ("a {{ s }} b", true), ("{{ d.q }}", false), ("{{ d.p | upper }}", true), ("{{ d | to_json }}", true)]
-    {
+    let scope = data([
+        ("s", Value::str("pw").into_secret()),
+        ("d", Value::map([("p", Value::str("pw").into_secret()), ("q", Value::Int(1))])),
+    ]);
+    for (text, secret) in [
+        ("{{ s }}", true),
+        ("a {{ s }} b", true),
+        ("{{ d.q }}", false),
+        ("{{ d.p | upper }}", true),
+        ("{{ d | to_json }}", true),
+    ] {
         assert_eq!(matches!(value(text, &scope).unwrap(), Value::Secret(_)), secret, "{text}");
     }
     assert_eq!(value("a {{ s }}", &scope).unwrap().reveal(), &Value::str("a pw"));
-    assert_eq!(value("{{ d | to_json }}", &scope).unwrap().reveal().to_string(), r#"{"p": "pw", "q": 1}"#);
+    assert_eq!(
+        value("{{ d | to_json }}", &scope).unwrap().reveal().to_string(),
+        r#"{"p": "pw", "q": 1}"#
+    );
     assert!(value("{{ d }}", &scope).unwrap().has_secret());
 }
 
 #[test]
 fn what_was_decrypted_is_known_to_have_been() {
     let sealed = "$ANSIBLE_VAULT;1.1;AES256\n61";
-    let scope = data([("s", Value::str("pw").into_sealed(sealed.into())), ("p", Value::str("pw").into_secret())]);
+    let scope = data([
+        ("s", Value::str("pw").into_sealed(sealed.into())),
+        ("p", Value::str("pw").into_secret()),
+    ]);
     prints("{{ s is vault_encrypted }}", &scope, "True");
     assert_eq!(value("{{ p is vault_encrypted }}", &scope).unwrap().reveal(), &Value::Bool(false));
     assert_eq!(value("a {{ s }}", &scope).unwrap(), Value::str("a pw").into_secret());
@@ -240,26 +270,50 @@ fn encrypted_variables_open_with_the_password_of_a_filter_alone() {
     let secret = crate::vault::Secret { id: "default".into(), password: b"p".to_vec() };
     let sealed = crate::vault::seal(b"plain", &secret).unwrap();
     let text = sealed.lines().map(|l| format!("  {l}\n")).collect::<String>();
-    let scope = scope(&format!("v: !vault |\n{text}d:\n  v: !vault |\n{}", text.replace("  ", "    ")));
+    let scope =
+        scope(&format!("v: !vault |\n{text}d:\n  v: !vault |\n{}", text.replace("  ", "    ")));
     for text in ["{{ v|unvault('p') }}", "{{ d.v|unvault('p') }}"] {
         assert_eq!(value(text, &scope).unwrap(), Value::str("plain").into_secret(), "{text}");
     }
-    prints("{{ v is vault_encrypted }} {{ d['v'] is vault_encrypted }} {{ 'v' is vault_encrypted }}", &scope, "True True False");
-    for text in ["{{ v }}", "{{ v|unvault('q') }}", "{{ [v|unvault('p'), v] }}", "{{ v == 'plain' }}", "{{ v|string }}"] {
+    prints(
+        "{{ v is vault_encrypted }} {{ d['v'] is vault_encrypted }} {{ 'v' is vault_encrypted }}",
+        &scope,
+        "True True False",
+    );
+    for text in [
+        "{{ v }}",
+        "{{ v|unvault('q') }}",
+        "{{ [v|unvault('p'), v] }}",
+        "{{ v == 'plain' }}",
+        "{{ v|string }}",
+    ] {
         assert!(value(text, &scope).is_err(), "{text}");
     }
 }
 
 #[test]
 fn variables_render_on_use_and_keep_their_type() {
-    let scope =
-        scope("{a: '{{ b + 1 }}', b: 2, list: ['{{ a }}', '{{ missing }}'], deep: {x: '{{ a }}', y: '{{ missing }}'}, t: '{{ name }}'}");
+    let scope = scope(
+        "{a: '{{ b + 1 }}', b: 2, list: ['{{ a }}', '{{ missing }}'], deep: {x: '{{ a }}', y: '{{ missing }}'}, t: '{{ name }}'}",
+    );
     prints("{{ a }}", &scope, "3");
     assert_eq!(value("{{ a }}", &scope).unwrap(), Value::Int(3));
-    prints("{{ list[0] }} {{ deep.x }} {{ deep.y | default('none') }} {{ deep.y is defined }}", &scope, "3 3 none False");
+    prints(
+        "{{ list[0] }} {{ deep.x }} {{ deep.y | default('none') }} {{ deep.y is defined }}",
+        &scope,
+        "3 3 none False",
+    );
     prints("{{ vars['a'] }} {{ lookup('vars', 'b') }} {{ 'a' in vars }}", &scope, "3 2 True");
-    prints("{{ deep.z.w | default('x') }} {{ nope.a.b is defined }} {{ t | default('no name') }}", &scope, "x False no name");
-    prints("{{ list.7.a[nope.b] is defined }} {{ deep[nope.b] | default('x') }}", &scope, "False x");
+    prints(
+        "{{ deep.z.w | default('x') }} {{ nope.a.b is defined }} {{ t | default('no name') }}",
+        &scope,
+        "x False no name",
+    );
+    prints(
+        "{{ list.7.a[nope.b] is defined }} {{ deep[nope.b] | default('x') }}",
+        &scope,
+        "False x",
+    );
 }
 
 #[test]
@@ -286,9 +340,21 @@ fn other_hosts_variables_are_found() {
         &scope,
         "10.0.0.1 10.0.0.2 ['a', 'bb']",
     );
-    prints("{{ 'a' in hostvars }} {{ hostvars['c'].x | default('-') }} {{ hostvars.a.nope is defined }}", &scope, "True - False");
-    prints("{% for h in hostvars %}{{ hostvars[h].address }} {% endfor %}", &scope, "10.0.0.1 10.0.0.2 ");
-    prints("{{ ['a', 'bb'] | map('extract', hostvars, 'address') | join(',') }}", &scope, "10.0.0.1,10.0.0.2");
+    prints(
+        "{{ 'a' in hostvars }} {{ hostvars['c'].x | default('-') }} {{ hostvars.a.nope is defined }}",
+        &scope,
+        "True - False",
+    );
+    prints(
+        "{% for h in hostvars %}{{ hostvars[h].address }} {% endfor %}",
+        &scope,
+        "10.0.0.1 10.0.0.2 ",
+    );
+    prints(
+        "{{ ['a', 'bb'] | map('extract', hostvars, 'address') | join(',') }}",
+        &scope,
+        "10.0.0.1,10.0.0.2",
+    );
     assert!(matches!(value("{{ hostvars['a'].fact }}", &scope).unwrap(), Value::Unknown(_)));
 }
 
@@ -298,7 +364,10 @@ fn data_is_never_rendered() {
     prints("{{ x }}", &scope, "{{ 1 + 1 }}");
     prints("a {{ x | upper }}", &scope, "a {{ 1 + 1 }}");
     let unsafe_node = yaml("{a: !unsafe '{{ no }}'}");
-    assert_eq!(Templates::new().value(&unsafe_node, &scope).unwrap().to_string(), "{'a': '{{ no }}'}");
+    assert_eq!(
+        Templates::new().value(&unsafe_node, &scope).unwrap().to_string(),
+        "{'a': '{{ no }}'}"
+    );
 }
 
 #[test]
@@ -312,7 +381,10 @@ fn omitted_entries_are_left_out() {
 #[test]
 fn blocks_that_print_one_value_keep_its_type() {
     let scope = scope("{a: [1, 2]}");
-    assert_eq!(value("{% if true %}{{ a }}{% else %}x{% endif %}", &scope).unwrap(), Value::list([Value::Int(1), Value::Int(2)]));
+    assert_eq!(
+        value("{% if true %}{{ a }}{% else %}x{% endif %}", &scope).unwrap(),
+        Value::list([Value::Int(1), Value::Int(2)])
+    );
     assert_eq!(value("{{ a }} ", &scope).unwrap(), Value::str("[1, 2] "));
     assert_eq!(value("{{ '5' }}", &scope).unwrap(), Value::str("5"));
     // As in ansible-core 2.19, `None` is ignored when counting output values, but an empty string
@@ -342,18 +414,29 @@ fn conditions() {
         ("'1.10' is version('1.9', '>')", Condition::True),
         ("n in [1, 2]", Condition::True),
     ] {
-        assert_eq!(templates.condition(&written(text), &scope).map_err(|e| message(&e)), Ok(wanted), "{text}");
+        assert_eq!(
+            templates.condition(&written(text), &scope).map_err(|e| message(&e)),
+            Ok(wanted),
+            "{text}"
+        );
     }
-    assert_eq!(templates.condition(&written("u == 1"), &unknowns()).unwrap(), Condition::Unknown("u".into()));
-    assert_eq!(templates.condition(&written("k == 'x' and u == 1"), &unknowns()).unwrap(), Condition::False);
+    assert_eq!(
+        templates.condition(&written("u == 1"), &unknowns()).unwrap(),
+        Condition::Unknown("u".into())
+    );
+    assert_eq!(
+        templates.condition(&written("k == 'x' and u == 1"), &unknowns()).unwrap(),
+        Condition::False
+    );
     let refused = templates.condition(&written("s"), &scope).unwrap_err();
     assert_eq!(refused.summary, "a condition must be true or false, this one is of type string");
 }
 
 #[test]
 fn messages() {
-    let scope =
-        scope("{package_name: x, ansible_facts: {hostname: h}, loop_a: '{{ loop_b }}', loop_b: '{{ loop_a }}', indirect: '{{ gone }}'}");
+    let scope = scope(
+        "{package_name: x, ansible_facts: {hostname: h}, loop_a: '{{ loop_b }}', loop_b: '{{ loop_a }}', indirect: '{{ gone }}'}",
+    );
     let shown = |text: &str| match value(text, &scope) {
         Ok(v) => format!("{text} => {v}"),
         Err(e) => format!("{text} => {}", message(&e)),
@@ -384,7 +467,10 @@ fn messages() {
 fn a_missing_variable_of_another_host_names_the_host() {
     let scope = scope("{addres: x, fact_: 1}");
     let e = value("{{ hostvars['bb'].addres }}", &scope).unwrap_err();
-    assert_eq!(message(&e), "Undefined: `hostvars['bb']` has no variable `addres`\nat site.yaml:1:19\nhint: did you mean `address`?");
+    assert_eq!(
+        message(&e),
+        "Undefined: `hostvars['bb']` has no variable `addres`\nat site.yaml:1:19\nhint: did you mean `address`?"
+    );
     let e = value("{{ hostvars[who].x }}", &scope).unwrap_err();
     assert_eq!(message(&e), "Undefined: `who` is undefined\nat site.yaml:1:13");
 }
@@ -394,12 +480,15 @@ fn places_are_exact() {
     let text = "a: \"x {{ ok }} {{ gone }}\"\nb: >-\n  {{ ok }}\n  and {{ ok }}{{ gone }}\nc: |\n  {% for x in ok %}\n  {{ x.gone }} {{ x | uper }}\n  {% endfor %}\nd: ok == 1 and gone\n";
     let scope = scope("{ok: [{a: 1}]}");
     let node = yaml(text);
-    for (key, wanted) in [("a", "site.yaml:1:19"), ("b", "site.yaml:4:18"), ("c", "site.yaml:7:8")] {
-        let value = node.as_map().unwrap().iter().find(|(k, _)| k.as_str() == Some(key)).unwrap().1.clone();
+    for (key, wanted) in [("a", "site.yaml:1:19"), ("b", "site.yaml:4:18"), ("c", "site.yaml:7:8")]
+    {
+        let value =
+            node.as_map().unwrap().iter().find(|(k, _)| k.as_str() == Some(key)).unwrap().1.clone();
         let e = Templates::new().value(&value, &scope).unwrap_err();
         assert_eq!(e.place.as_ref().unwrap().to_string(), wanted, "{}", message(&e));
     }
-    let condition = node.as_map().unwrap().iter().find(|(k, _)| k.as_str() == Some("d")).unwrap().1.clone();
+    let condition =
+        node.as_map().unwrap().iter().find(|(k, _)| k.as_str() == Some("d")).unwrap().1.clone();
     let e = Templates::new().condition(&condition, &self::scope("{ok: 1}")).unwrap_err();
     assert_eq!(message(&e), "Undefined: `gone` is undefined\nat site.yaml:9:16");
 }
@@ -411,11 +500,18 @@ fn plugins_of_users_keep_what_is_secret_or_unknown() {
     let text = "class FilterModule:\n  def filters(self):\n    return {'twice': lambda x: x * 2}\n";
     std::fs::write(dir.path().join("filter_plugins/twice.py"), text).expect("written");
     crate::plugins::near(dir.path());
-    let scope = data([("s", Value::str("pw").into_secret()), ("u", Value::unknown("u")), ("k", Value::Int(2))]);
+    let scope = data([
+        ("s", Value::str("pw").into_secret()),
+        ("u", Value::unknown("u")),
+        ("k", Value::Int(2)),
+    ]);
     assert_eq!(value("{{ k | twice }}", &scope).unwrap(), Value::Int(4));
     assert!(matches!(value("{{ s | twice }}", &scope).unwrap(), Value::Secret(_)));
     assert_eq!(value("{{ u | twice }}", &scope).unwrap().first_unknown(), Some("u"));
-    assert_eq!(value("{{ k | twicer }}", &scope).unwrap_err().summary, "there is no filter `twicer`");
+    assert_eq!(
+        value("{{ k | twicer }}", &scope).unwrap_err().summary,
+        "there is no filter `twicer`"
+    );
 }
 
 #[test]
@@ -426,16 +522,28 @@ fn what_is_not_known_leaves_gaps_in_texts() {
         ("{{ r.stdout | upper }} {{ k }}", Some("(known after apply) known")),
         ("{{ u.split(':')[0] }}{{ 'x' ~ u }}.", Some("(known after apply)(known after apply).")),
         ("{% for x in [1] %}{{ x }};{% endfor %}{{ xs[1] }}", Some("1;(known after apply)")),
-        ("{% if r.stdout is defined %}{{ 'a' if u else 'b' }}{% endif %}!", Some("(known after apply)!")),
+        (
+            "{% if r.stdout is defined %}{{ 'a' if u else 'b' }}{% endif %}!",
+            Some("(known after apply)!"),
+        ),
         ("{% macro m(x) %}<{{ x }}>{% endmacro %}{{ m(k) }}", Some("<known>")),
         ("{% if u %}a{% endif %}{{ k }}", Some("(known after apply)known")),
         ("{% if k %}a{% elif u %}b{% endif %}", Some("a")),
-        ("{% if not k %}a{% elif u == 1 %}b{% else %}c{% endif %}{{ k }}", Some("(known after apply)known")),
+        (
+            "{% if not k %}a{% elif u == 1 %}b{% else %}c{% endif %}{{ k }}",
+            Some("(known after apply)known"),
+        ),
         ("{% for x in u %}a{% endfor %}{{ k }}", Some("(known after apply)known")),
         ("{% for x in ([1, 2]) if x > 1 -%} {{ x }},{% endfor -%} {{ k }}", Some("2,known")),
         ("a\n{% for x in u %}\nb {{ x }}\n{% endfor %}\nc\n", Some("a\n(known after apply)\nc\n")),
-        ("{% set n = 1 %}{% if u %}{% set n = 2 %}{% endif %}{{ n }}{{ k }}", Some("(known after apply)(known after apply)known")),
-        ("{% set n = u %}{% if n == 1 %}a{% endif %}.{{ n.x }}", Some("(known after apply).(known after apply)")),
+        (
+            "{% set n = 1 %}{% if u %}{% set n = 2 %}{% endif %}{{ n }}{{ k }}",
+            Some("(known after apply)(known after apply)known"),
+        ),
+        (
+            "{% set n = u %}{% if n == 1 %}a{% endif %}.{{ n.x }}",
+            Some("(known after apply).(known after apply)"),
+        ),
         (
             "{% set n = namespace(x=1) %}{% for i in u %}{% set n.x = i %}{% endfor %}{{ n.x }}",
             Some("(known after apply)(known after apply)"),
@@ -452,15 +560,27 @@ fn what_is_not_known_leaves_gaps_in_texts() {
             "{% macro m(x, y) %}{{ y }}={{ x }}{% endmacro %}{{ m(u, k) }} {{ m(y=u.a, x=1) }}",
             Some("known=(known after apply) (known after apply)=1"),
         ),
-        ("{% macro m(x) %}{% for i in x %}{{ i }}{% endfor %}{% endmacro %}{{ m(u) }}.{{ m([1, 2]) }}", Some("(known after apply).12")),
-        ("{% macro m(x=u) %}{% if x %}a{% endif %}{{ k }}{% endmacro %}{{ m() }}{{ m(false) }}", Some("(known after apply)knownknown")),
-        ("a\n  {%- macro m() -%} {{ u }} {%- endmacro -%}  \nb{{ m() }}", Some("ab(known after apply)")),
+        (
+            "{% macro m(x) %}{% for i in x %}{{ i }}{% endfor %}{% endmacro %}{{ m(u) }}.{{ m([1, 2]) }}",
+            Some("(known after apply).12"),
+        ),
+        (
+            "{% macro m(x=u) %}{% if x %}a{% endif %}{{ k }}{% endmacro %}{{ m() }}{{ m(false) }}",
+            Some("(known after apply)knownknown"),
+        ),
+        (
+            "a\n  {%- macro m() -%} {{ u }} {%- endmacro -%}  \nb{{ m() }}",
+            Some("ab(known after apply)"),
+        ),
         (
             "{% macro m(x) %}[{{ x }}{{ caller(1) }}]{% endmacro %}{% call(y) m(u) %}{{ y }}{{ u }}{{ k }}{% endcall %}",
             Some("[(known after apply)1(known after apply)known]"),
         ),
         ("{% set l = [] %}{% if u %}{% set _ = l.append(1) %}{% endif %}{{ l }}", None),
-        ("{{ u + 1 }}{{ 'a' if u is match('a') else 'b' }}", Some("(known after apply)(known after apply)")),
+        (
+            "{{ u + 1 }}{{ 'a' if u is match('a') else 'b' }}",
+            Some("(known after apply)(known after apply)"),
+        ),
     ] {
         assert_eq!(sketch(text).as_deref(), wanted, "{text}");
     }
@@ -469,13 +589,27 @@ fn what_is_not_known_leaves_gaps_in_texts() {
         ("{{ u }} {{ s }}", "(known after apply) (sensitive)"),
         ("{{ u }} {% set x = s %}{{ x | upper }}", "(known after apply) (sensitive)"),
         ("{{ u }} {% if s == 'pw' %}a{% endif %}", "(known after apply) (known after apply)"),
-        ("{{ u }} {% macro m(x) %}{{ x }}{% endmacro %}{{ m(s) }}", "(known after apply) (sensitive)"),
-        ("{{ u }} {% for x in [s] %}{{ x }}{% endfor %}", "(known after apply) (known after apply)"),
+        (
+            "{{ u }} {% macro m(x) %}{{ x }}{% endmacro %}{{ m(s) }}",
+            "(known after apply) (sensitive)",
+        ),
+        (
+            "{{ u }} {% for x in [s] %}{{ x }}{% endfor %}",
+            "(known after apply) (known after apply)",
+        ),
         ("{{ u }} {% with x = s %}{{ x }}{% endwith %}", "(known after apply) (sensitive)"),
         ("{{ u }} {% set x %}{{ s }}{% endset %}{{ x }}", "(known after apply) (sensitive)"),
     ] {
-        assert_eq!(Templates::new().sketch(&written(text), &scope).as_deref(), Some(wanted), "a secret is not shown: {text}");
+        assert_eq!(
+            Templates::new().sketch(&written(text), &scope).as_deref(),
+            Some(wanted),
+            "a secret is not shown: {text}"
+        );
     }
     let taken_along = written("{{ u }} {% macro m() %}{{ s }}{% endmacro %}{{ m() }}");
-    assert_eq!(Templates::new().sketch(&taken_along, &scope), None, "nor one that a macro takes along");
+    assert_eq!(
+        Templates::new().sketch(&taken_along, &scope),
+        None,
+        "nor one that a macro takes along"
+    );
 }

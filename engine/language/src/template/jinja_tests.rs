@@ -43,7 +43,9 @@ const TESTS: &[(&str, Test)] = &[
     ("divisibleby", |c| has_remainder(c, &c.needs(0, "num")?, 0)),
     ("lower", |c| text_of(&c.value).map(|t| unicode::is_lower(&t))),
     ("upper", |c| text_of(&c.value).map(|t| unicode::is_upper(&t))),
-    ("sameas", |c| Ok(c.arg(0, "other").is_some_and(|o| o.kind() == c.value.kind() && *o == c.value))),
+    ("sameas", |c| {
+        Ok(c.arg(0, "other").is_some_and(|o| o.kind() == c.value.kind() && *o == c.value))
+    }),
     ("escaped", |_| Ok(false)),
     ("eq", |c| equal(c)),
     ("equalto", |c| equal(c)),
@@ -107,7 +109,8 @@ const TESTS: &[(&str, Test)] = &[
     ("vaulted_file", |c| {
         let path = path(c)?;
         let mut start = Vec::new();
-        let read = std::fs::File::open(&path).and_then(|f| std::io::Read::read_to_end(&mut std::io::Read::take(f, 32), &mut start));
+        let read = std::fs::File::open(&path)
+            .and_then(|f| std::io::Read::read_to_end(&mut std::io::Read::take(f, 32), &mut start));
         read.map_err(|e| refuse(format!("cannot read {}: {e}", path.display())))?;
         Ok(crate::vault::is_encrypted(&start))
     }),
@@ -142,7 +145,11 @@ pub(crate) fn add(environment: &mut Environment<'static>) {
         environment.add_test(*name, move |args: Rest<ValueOrKwargs>| -> Result<bool, Error> {
             let call = Call::filter(args)?;
             if call.is_undefined() {
-                return Err(call.value.get_attr("_").err().unwrap_or_else(|| Error::from(ErrorKind::UndefinedError)));
+                return Err(call
+                    .value
+                    .get_attr("_")
+                    .err()
+                    .unwrap_or_else(|| Error::from(ErrorKind::UndefinedError)));
             }
             if gap(&call).is_some() {
                 // The result does not matter, because anything that depends on it becomes a
@@ -157,7 +164,10 @@ pub(crate) fn add(environment: &mut Environment<'static>) {
 /// Implements the tests `filter` and `test`.
 fn is_plugin(kind: Kind, name: &JinjaValue) -> bool {
     let native = plugins::native_names(kind);
-    let exists = |name: &str| !plugins::is_of_user(kind, name, native) || matches!(plugins::find(kind, name, native), Ok(Some(_)));
+    let exists = |name: &str| {
+        !plugins::is_of_user(kind, name, native)
+            || matches!(plugins::find(kind, name, native), Ok(Some(_)))
+    };
     name.as_str().is_some_and(exists)
 }
 
@@ -167,13 +177,22 @@ fn text(call: &Call) -> Result<String, Error> {
 }
 
 fn is_iterable(value: &JinjaValue) -> bool {
-    matches!(value.kind(), ValueKind::Seq | ValueKind::Iterable | ValueKind::Map | ValueKind::String | ValueKind::Bytes)
+    matches!(
+        value.kind(),
+        ValueKind::Seq
+            | ValueKind::Iterable
+            | ValueKind::Map
+            | ValueKind::String
+            | ValueKind::Bytes
+    )
 }
 
 /// Returns true if dividing the tested number leaves this remainder.
 fn has_remainder(call: &Call, divisor: &Value, remainder: u8) -> Result<bool, Error> {
     let number = argument(&call.value)?;
-    let (true, Some(x), Some(y)) = (integers::is_number(&call.value), float(&number), float(divisor)) else {
+    let (true, Some(x), Some(y)) =
+        (integers::is_number(&call.value), float(&number), float(divisor))
+    else {
         return Err(refuse("a number is needed here"));
     };
     match (integers::from_data(&number), integers::from_data(divisor)) {
@@ -208,7 +227,8 @@ fn is_ordered(call: &Call, holds: fn(Ordering) -> bool) -> Result<bool, Error> {
     Ok(comparison::order(&call.value, call.required(0, "other")?)?.is_some_and(holds))
 }
 
-/// Returns true if the item is in a list, a key of a dictionary, or a substring of a string, as Python's `in` does.
+/// Returns true if the item is in a list, a key of a dictionary, or a substring of a string, as
+/// Python's `in` does.
 fn holds(container: &JinjaValue, item: &JinjaValue) -> Result<bool, Error> {
     let wanted = argument(item)?;
     if matches!(container.kind(), ValueKind::Seq | ValueKind::Iterable) {
@@ -217,7 +237,9 @@ fn holds(container: &JinjaValue, item: &JinjaValue) -> Result<bool, Error> {
     Ok(match argument(container)? {
         Value::Map(m) => m.contains_key(&wanted),
         Value::Str(s) => s.contains(wanted.to_string().as_str()),
-        other => return Err(refuse(format!("a value of type {} holds nothing", other.type_name()))),
+        other => {
+            return Err(refuse(format!("a value of type {} holds nothing", other.type_name())));
+        }
     })
 }
 
@@ -233,7 +255,9 @@ fn result_flag(call: &Call, flag: &str) -> Result<bool, Error> {
     let value = &call.value;
     if value.kind() != ValueKind::Map {
         let kind = argument(value)?.python_type();
-        return Err(refuse(format!("The '{flag}' test expects a dictionary, the result of a task, not {kind}")));
+        return Err(refuse(format!(
+            "The '{flag}' test expects a dictionary, the result of a task, not {kind}"
+        )));
     }
     let found = value.get_item(&JinjaValue::from(flag))?;
     if found.is_undefined() {
@@ -241,7 +265,11 @@ fn result_flag(call: &Call, flag: &str) -> Result<bool, Error> {
             let results = value.get_item(&JinjaValue::from("results"))?;
             if !results.is_undefined() {
                 let results = argument(&results)?;
-                return Ok(results.as_list().unwrap_or_default().iter().any(|r| r.get("changed").is_some_and(Value::truthy)));
+                return Ok(results
+                    .as_list()
+                    .unwrap_or_default()
+                    .iter()
+                    .any(|r| r.get("changed").is_some_and(Value::truthy)));
             }
         }
         return Ok(false);
@@ -249,9 +277,11 @@ fn result_flag(call: &Call, flag: &str) -> Result<bool, Error> {
     Ok(argument(&found)?.truthy())
 }
 
-/// Returns the `started` or `finished` flag of an async task's result; true if the result has no such flag.
+/// Returns the `started` or `finished` flag of an async task's result; true if the result has no
+/// such flag.
 fn async_flag(call: &Call, flag: &str) -> Result<bool, Error> {
-    let known = call.value.kind() != ValueKind::Map || !call.value.get_item(&JinjaValue::from(flag))?.is_undefined();
+    let known = call.value.kind() != ValueKind::Map
+        || !call.value.get_item(&JinjaValue::from(flag))?.is_undefined();
     if known { result_flag(call, flag) } else { Ok(true) }
 }
 
@@ -259,14 +289,18 @@ fn async_flag(call: &Call, flag: &str) -> Result<bool, Error> {
 /// a string is trusted as a template.
 fn tagged_with(call: &Call) -> Result<bool, Error> {
     match call.needs(0, "tag_name")?.as_str() {
-        Some("TrustedAsTemplate") => {
-            Ok(call.value.as_str().is_some_and(|text| frame::Frame::running().is_some_and(|frame| frame.is_written(text))))
-        }
-        other => Err(refuse(format!("only the tag TrustedAsTemplate is known, not {}", other.unwrap_or("one that is no text")))),
+        Some("TrustedAsTemplate") => Ok(call.value.as_str().is_some_and(|text| {
+            frame::Frame::running().is_some_and(|frame| frame.is_written(text))
+        })),
+        other => Err(refuse(format!(
+            "only the tag TrustedAsTemplate is known, not {}",
+            other.unwrap_or("one that is no text")
+        ))),
     }
 }
 
-/// Returns the tested value as a local path. Fails if it is unknown until apply, or if earlier tasks have not finished.
+/// Returns the tested value as a local path. Fails if it is unknown until apply, or if earlier
+/// tasks have not finished.
 fn path(call: &Call) -> Result<PathBuf, Error> {
     taint::known_only("the path")?;
     frame::in_time(frame::Frame::running().as_deref())?;
@@ -297,7 +331,9 @@ fn uri(call: &Call) -> Result<bool, Error> {
         return Ok(false);
     }
     Ok(match call.data(0, "schemes")? {
-        Some(Value::List(schemes)) if !schemes.is_empty() => schemes.iter().any(|s| s.to_string() == scheme),
+        Some(Value::List(schemes)) if !schemes.is_empty() => {
+            schemes.iter().any(|s| s.to_string() == scheme)
+        }
         _ => true,
     })
 }

@@ -15,7 +15,9 @@ use super::rendering::plugins;
 use super::scope::{cache, guess};
 use super::values::call_arguments::{self, Call};
 use super::values::convert::{self, argument, to_jinja};
-use super::values::errors::{diagnose, from_diagnostic, missed_variable, of_plugin, refuse, undefined_cause};
+use super::values::errors::{
+    diagnose, from_diagnostic, missed_variable, of_plugin, refuse, undefined_cause,
+};
 use super::values::frame::{self, Frame};
 use super::values::{containers, lazy_value, taint};
 use crate::diagnostic::{Diagnostic, Kind, Result};
@@ -81,10 +83,14 @@ impl Implementation {
     /// Runs the lookup and returns its results.
     fn ask(&self, name: &str, request: &Request<'_>) -> std::result::Result<Vec<Value>, Error> {
         match self {
-            Implementation::Own(lookup) => lookup(request).map_err(|e| of_plugin("lookup", name, e)),
+            Implementation::Own(lookup) => {
+                lookup(request).map_err(|e| of_plugin("lookup", name, e))
+            }
             Implementation::User(plugin) => {
                 let found = plugins::run(plugin, name, &request.terms, request.options)?;
-                if name.rsplit('.').next().is_some_and(|short| short.starts_with("random")) && request.options.by_name("seed").is_none() {
+                if name.rsplit('.').next().is_some_and(|short| short.starts_with("random"))
+                    && request.options.by_name("seed").is_none()
+                {
                     frame::use_volatile("a random value");
                 }
                 Ok(found.as_list().unwrap_or_default().to_vec())
@@ -92,17 +98,23 @@ impl Implementation {
         }
     }
 
-    /// Fails if the lookup accesses external state (a user's plugin, or one of `EXTERNAL_LOOKUPS`) while
-    /// earlier tasks have not finished. Speculative rendering may only use lookups that depend
-    /// solely on their terms and on variables.
+    /// Fails if the lookup accesses external state (a user's plugin, or one of `EXTERNAL_LOOKUPS`)
+    /// while earlier tasks have not finished. Speculative rendering may only use lookups that
+    /// depend solely on their terms and on variables.
     fn in_time(&self, name: &str, frame: &Frame) -> std::result::Result<(), Error> {
         let short = name.rsplit('.').next().unwrap_or(name);
         match self {
-            Implementation::Own(_) if short == "vars" || lists::LOOKUPS.iter().any(|(own, _)| *own == short) => Ok(()),
+            Implementation::Own(_)
+                if short == "vars" || lists::LOOKUPS.iter().any(|(own, _)| *own == short) =>
+            {
+                Ok(())
+            }
             _ if guess::is_guess() => Err(refuse("its task has not begun")),
             Implementation::Own(_) if !EXTERNAL_LOOKUPS.contains(&short) => Ok(()),
             // In a plan, `password` only reads files.
-            _ if short != "password" && !frame.may_execute() => Err(taint::unknown(&format!("the lookup `{name}`"))),
+            _ if short != "password" && !frame.may_execute() => {
+                Err(taint::unknown(&format!("the lookup `{name}`")))
+            }
             _ => frame::in_time(Some(frame)),
         }
     }
@@ -152,10 +164,20 @@ pub(crate) fn function(mut call: Call, wants_list: bool) -> std::result::Result<
         let terms = call.all()?;
         taint::known_only("the lookup")?;
         lookup.in_time(&name, &frame)?;
-        Ok(lookup.ask(&name, &Request { frame: &frame, terms, options: &call, folder: folder_of(frame.module().unwrap_or_default()) }))
+        Ok(lookup.ask(
+            &name,
+            &Request {
+                frame: &frame,
+                terms,
+                options: &call,
+                folder: folder_of(frame.module().unwrap_or_default()),
+            },
+        ))
     });
     let found = match found {
-        Ok(Err(e)) if may_miss && e.kind() == minijinja::ErrorKind::UndefinedError => return Ok(JinjaValue::UNDEFINED),
+        Ok(Err(e)) if may_miss && e.kind() == minijinja::ErrorKind::UndefinedError => {
+            return Ok(JinjaValue::UNDEFINED);
+        }
         found => found.flatten(),
     };
     let found = match (found, errors.as_deref()) {
@@ -202,7 +224,9 @@ pub(crate) fn with(name: &str, terms: &Node, module: &str, frame: &Arc<Frame>) -
     let short = name.rsplit('.').next().unwrap_or(name);
     let value = match (short, terms.as_list()) {
         ("first_found", Some(items)) => Value::list(defined(items, frame)?),
-        ("first_found", None) => defined(std::slice::from_ref(terms), frame)?.pop().unwrap_or_else(|| Value::list([])),
+        ("first_found", None) => {
+            defined(std::slice::from_ref(terms), frame)?.pop().unwrap_or_else(|| Value::list([]))
+        }
         _ => node_value(terms, frame)?,
     };
     let secret = matches!(value, Value::Secret(_));
@@ -218,11 +242,16 @@ pub(crate) fn with(name: &str, terms: &Node, module: &str, frame: &Arc<Frame>) -
     }
     let options = Call::default();
     let run = || {
-        let request = Request { frame, terms: terms_value, options: &options, folder: folder_of(module) };
+        let request =
+            Request { frame, terms: terms_value, options: &options, folder: folder_of(module) };
         let found = frame
             .run(|| lookup.in_time(name, frame).and_then(|()| lookup.ask(name, &request)))
-            .map(|found| containers::List::new(found.into_iter().map(lazy_value::LazyValue::Data).collect()));
-        found.map(JinjaValue::from_object).map_err(|e| Box::new(diagnose(&e, terms.place(), None, frame)))
+            .map(|found| {
+                containers::List::new(found.into_iter().map(lazy_value::LazyValue::Data).collect())
+            });
+        found
+            .map(JinjaValue::from_object)
+            .map_err(|e| Box::new(diagnose(&e, terms.place(), None, frame)))
     };
     let found = as_data(terms.place(), frame, run)?;
     Ok(if secret { found.into_secret() } else { found })
@@ -235,10 +264,15 @@ fn defined(items: &[Node], frame: &Arc<Frame>) -> Result<Vec<Value>> {
     use super::values::lazy_value::LazyValue;
     let slots = items.iter().map(|item| frame::pending(item, frame).resolve(None)).collect();
     let live = JinjaValue::from_object(List::new(slots));
-    let place = items.first().map_or_else(|| crate::source::Place::nowhere("terms"), |i| i.place().clone());
+    let place =
+        items.first().map_or_else(|| crate::source::Place::nowhere("terms"), |i| i.place().clone());
     let kept = evaluate::as_data(&place, frame, || {
-        let kept = frame.run(|| convert::defined(&live)).map_err(|e| Box::new(diagnose(&e, &place, None, frame)))?;
-        Ok(JinjaValue::from_object(List::new(kept.as_list().unwrap_or_default().iter().cloned().map(LazyValue::Data).collect())))
+        let kept = frame
+            .run(|| convert::defined(&live))
+            .map_err(|e| Box::new(diagnose(&e, &place, None, frame)))?;
+        Ok(JinjaValue::from_object(List::new(
+            kept.as_list().unwrap_or_default().iter().cloned().map(LazyValue::Data).collect(),
+        )))
     })?;
     Ok(match kept {
         Value::List(items) => items.to_vec(),

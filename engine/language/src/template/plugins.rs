@@ -24,7 +24,8 @@ pub(super) fn native_names(kind: Kind) -> &'static [&'static str] {
     }
 }
 
-/// Returns the error for a filter or test that does not exist or whose Python file cannot be loaded; `None` if it exists.
+/// Returns the error for a filter or test that does not exist or whose Python file cannot be
+/// loaded; `None` if it exists.
 pub fn missing(kind: Kind, name: &str) -> Option<Diagnostic> {
     let native = native_names(kind);
     let name = match user_plugins::redirected(kind, name, native) {
@@ -37,7 +38,10 @@ pub fn missing(kind: Kind, name: &str) -> Option<Diagnostic> {
     match plugins::find(kind, &name, false) {
         Ok(Some(_)) => None,
         Ok(None) => {
-            let error = Diagnostic::new(ErrorKind::Template, format!("there is no {} `{name}`", kind.word()));
+            let error = Diagnostic::new(
+                ErrorKind::Template,
+                format!("there is no {} `{name}`", kind.word()),
+            );
             Some(error.nearest(short(&name), native.iter().copied()))
         }
         Err(problem) => Some(*problem),
@@ -57,10 +61,15 @@ impl PluginResolver for Resolver {
     }
 }
 
-/// Registers the filter and the test `BY_NAME`, which dispatch to the user's plugin named by their first argument.
+/// Registers the filter and the test `BY_NAME`, which dispatch to the user's plugin named by their
+/// first argument.
 pub(super) fn add(environment: &mut Environment<'static>) {
-    environment.add_filter(BY_NAME, |args: Rest<ValueOrKwargs>| call(Kind::Filter, Call::filter_defined(args)?));
-    environment.add_test(BY_NAME, |args: Rest<ValueOrKwargs>| call(Kind::Test, Call::filter_defined(args)?).map(|v| v.is_true()));
+    environment.add_filter(BY_NAME, |args: Rest<ValueOrKwargs>| {
+        call(Kind::Filter, Call::filter_defined(args)?)
+    });
+    environment.add_test(BY_NAME, |args: Rest<ValueOrKwargs>| {
+        call(Kind::Test, Call::filter_defined(args)?).map(|v| v.is_true())
+    });
 }
 
 /// Calls the user's filter or test that the call's first positional argument names.

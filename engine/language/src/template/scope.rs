@@ -37,7 +37,8 @@ pub trait Scope: Send + Sync {
     fn module(&self) -> Option<&str> {
         None
     }
-    /// Returns why this scope's variables are incomplete. Reading any of them through `hostvars` then fails with this error.
+    /// Returns why this scope's variables are incomplete. Reading any of them through `hostvars`
+    /// then fails with this error.
     fn error(&self) -> Option<Box<crate::diagnostic::Diagnostic>> {
         None
     }
@@ -56,7 +57,8 @@ pub trait Scope: Send + Sync {
     fn open(&self, _name: &str) -> Option<String> {
         None
     }
-    /// Returns a version counter that changes whenever any host's variable of this name may have changed; `None` if that is not tracked.
+    /// Returns a version counter that changes whenever any host's variable of this name may have
+    /// changed; `None` if that is not tracked.
     fn age(&self, _name: &str) -> Option<u64> {
         None
     }
@@ -64,12 +66,13 @@ pub trait Scope: Send + Sync {
     fn may_cache(&self) -> bool {
         true
     }
-    /// Returns true if everything before the rendered task has finished, so that lookups may read or change the outside world. If not, the
-    /// template is rendered again later.
+    /// Returns true if everything before the rendered task has finished, so that lookups may read
+    /// or change the outside world. If not, the template is rendered again later.
     fn is_over(&self) -> bool {
         true
     }
-    /// Returns true in a plan that predicts a later apply. Values that differ in every run, such as the time, are then unknown.
+    /// Returns true in a plan that predicts a later apply. Values that differ in every run, such as
+    /// the time, are then unknown.
     fn is_prediction(&self) -> bool {
         false
     }

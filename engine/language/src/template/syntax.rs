@@ -13,10 +13,22 @@ pub(crate) mod truth_values;
 mod walk;
 
 /// The built-in global functions.
-pub(crate) const FUNCTIONS: [&str; 11] =
-    ["range", "dict", "cycler", "joiner", "now", "undef", "lookup", "query", "q", "namespace", "debug"];
+pub(crate) const FUNCTIONS: [&str; 11] = [
+    "range",
+    "dict",
+    "cycler",
+    "joiner",
+    "now",
+    "undef",
+    "lookup",
+    "query",
+    "q",
+    "namespace",
+    "debug",
+];
 
 /// Returns true if a string contains a template and needs rendering.
 pub(crate) fn is_template(text: &str) -> bool {
-    text.contains('{') && text.as_bytes().windows(2).any(|w| matches!(w, b"{{" | b"{%" | b"{#")) || delimiters::has_header(text)
+    text.contains('{') && text.as_bytes().windows(2).any(|w| matches!(w, b"{{" | b"{%" | b"{#"))
+        || delimiters::has_header(text)
 }

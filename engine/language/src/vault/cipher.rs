@@ -71,13 +71,22 @@ pub(super) fn encrypt(plain: &[u8], password: &[u8], salt: &[u8]) -> (Vec<u8>, V
 }
 
 /// Verifies the HMAC, decrypts, and removes the PKCS #7 padding.
-pub(super) fn decrypt(text: &[u8], digest: &[u8], password: &[u8], salt: &[u8]) -> Result<Vec<u8>, Refused> {
+pub(super) fn decrypt(
+    text: &[u8],
+    digest: &[u8],
+    password: &[u8],
+    salt: &[u8],
+) -> Result<Vec<u8>, Refused> {
     let keys = Keys::new(password, salt);
     keys.mac(text).verify_slice(digest).map_err(|_| Refused::Password)?;
     let mut plain = text.to_vec();
     keys.apply(&mut plain);
     let missing = plain.last().copied().map_or(0, usize::from);
-    let length = plain.len().checked_sub(missing).filter(|_| (1..=BLOCK_BYTES).contains(&missing)).ok_or(Refused::Padding)?;
+    let length = plain
+        .len()
+        .checked_sub(missing)
+        .filter(|_| (1..=BLOCK_BYTES).contains(&missing))
+        .ok_or(Refused::Padding)?;
     if plain[length..].iter().any(|b| usize::from(*b) != missing) {
         return Err(Refused::Padding);
     }

@@ -29,7 +29,9 @@ pub(super) struct Damage(pub(super) &'static str);
 
 /// Returns the error for corrupt ciphertext, which no password can decrypt.
 pub(super) fn damaged(why: Damage) -> Diagnostic {
-    Diagnostic::input("this encrypted text is damaged").label(why.0).hint("take it from a copy, or encrypt it again")
+    Diagnostic::input("this encrypted text is damaged")
+        .label(why.0)
+        .hint("take it from a copy, or encrypt it again")
 }
 
 impl fmt::Display for Envelope {
@@ -52,7 +54,10 @@ impl FromStr for Envelope {
 
     fn from_str(text: &str) -> Result<Envelope, Damage> {
         let mut lines = text.trim().lines().map(str::trim);
-        let header = lines.next().and_then(|l| l.strip_prefix(MARK)).ok_or(Damage("it does not start with `$ANSIBLE_VAULT;`"))?;
+        let header = lines
+            .next()
+            .and_then(|l| l.strip_prefix(MARK))
+            .ok_or(Damage("it does not start with `$ANSIBLE_VAULT;`"))?;
         let parts: Vec<&str> = header.split(';').map(str::trim).collect();
         let id = match parts.as_slice() {
             ["1.1", "AES256", ..] => None,
@@ -62,7 +67,8 @@ impl FromStr for Envelope {
             _ => return Err(Damage("its format is neither 1.1 nor 1.2")),
         };
         let inner = unhex(&lines.collect::<String>())?;
-        let mut parts = inner.splitn(3, |b| *b == b'\n').map(|part| unhex(&String::from_utf8_lossy(part)));
+        let mut parts =
+            inner.splitn(3, |b| *b == b'\n').map(|part| unhex(&String::from_utf8_lossy(part)));
         let mut part = || parts.next().unwrap_or(Err(Damage("it ends too early")));
         Ok(Envelope { id, salt: part()?, digest: part()?, text: part()? })
     }

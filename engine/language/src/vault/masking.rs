@@ -8,9 +8,11 @@ use std::sync::Arc;
 
 #[derive(Default)]
 pub(super) struct Masking {
-    /// Secrets as they were decrypted, generated or registered, without the values that templates derived from them.
+    /// Secrets as they were decrypted, generated or registered, without the values that templates
+    /// derived from them.
     known: BTreeSet<Arc<str>>,
-    /// The secrets that a playbook registered. Their other occurrences are not marked as secret, so they must be searched for.
+    /// The secrets that a playbook registered. Their other occurrences are not marked as secret, so
+    /// they must be searched for.
     registered: BTreeSet<Arc<str>>,
 }
 
@@ -40,9 +42,15 @@ impl Vault {
     /// Replaces the known secrets and vault passwords in a string, including their JSON-escaped
     /// forms. Adjacent secrets share one placeholder.
     pub(crate) fn mask(&self, text: &str, placeholder: &str) -> String {
-        let passwords = self.secrets.iter().map(|secret| String::from_utf8_lossy(&secret.password).into());
-        let secrets: Vec<Arc<str>> = locked(&self.masking).known.iter().cloned().chain(passwords).collect();
-        let forms = secrets.iter().map(|secret| secret.trim()).filter(|secret| !secret.is_empty()).flat_map(forms);
+        let passwords =
+            self.secrets.iter().map(|secret| String::from_utf8_lossy(&secret.password).into());
+        let secrets: Vec<Arc<str>> =
+            locked(&self.masking).known.iter().cloned().chain(passwords).collect();
+        let forms = secrets
+            .iter()
+            .map(|secret| secret.trim())
+            .filter(|secret| !secret.is_empty())
+            .flat_map(forms);
         let mut spans: Vec<_> = forms.flat_map(|form| occurrences(text, &form)).collect();
         spans.sort_by_key(|span| span.start);
         let (mut out, mut masked_until) = (String::new(), None);
@@ -56,12 +64,17 @@ impl Vault {
     }
 }
 
-/// Returns a secret as it is, and as it appears inside a JSON string with and without `ensure_ascii`.
+/// Returns a secret as it is, and as it appears inside a JSON string with and without
+/// `ensure_ascii`.
 fn forms(secret: &str) -> BTreeSet<String> {
     let quoted = serde_json::Value::from(secret).to_string();
     let json = &quoted[1..quoted.len() - 1];
-    let escape =
-        |unit: u16| u8::try_from(unit).ok().filter(u8::is_ascii).map_or_else(|| format!("\\u{unit:04x}"), |c| char::from(c).into());
+    let escape = |unit: u16| {
+        u8::try_from(unit)
+            .ok()
+            .filter(u8::is_ascii)
+            .map_or_else(|| format!("\\u{unit:04x}"), |c| char::from(c).into())
+    };
     BTreeSet::from([secret.into(), json.into(), json.encode_utf16().map(escape).collect()])
 }
 
@@ -81,9 +94,13 @@ fn occurrences(text: &str, secret: &str) -> Vec<Range<usize>> {
 
 fn mark_secrets(value: &Value, secrets: &[Arc<str>]) -> Value {
     match value {
-        Value::Str(text) if secrets.iter().any(|secret| text.contains(&**secret)) => value.clone().into_secret(),
+        Value::Str(text) if secrets.iter().any(|secret| text.contains(&**secret)) => {
+            value.clone().into_secret()
+        }
         Value::List(items) => Value::list(items.iter().map(|item| mark_secrets(item, secrets))),
-        Value::Map(map) => Value::Map(Arc::new(map.iter().map(|(key, item)| (key.clone(), mark_secrets(item, secrets))).collect())),
+        Value::Map(map) => Value::Map(Arc::new(
+            map.iter().map(|(key, item)| (key.clone(), mark_secrets(item, secrets))).collect(),
+        )),
         other => other.clone(),
     }
 }

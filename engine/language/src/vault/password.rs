@@ -36,18 +36,24 @@ impl Wanted {
         matches!(self.source.as_str(), "prompt" | "prompt_ask_vault_pass")
     }
 
-    /// Obtains the password by prompt, file or script; `known` passwords decrypt an encrypted password file. An empty password is an error.
+    /// Obtains the password by prompt, file or script; `known` passwords decrypt an encrypted
+    /// password file. An empty password is an error.
     fn secret(&self, known: &[Secret], ask: Ask<'_>) -> Result<Secret> {
         let password = match self.source.as_str() {
             _ if self.is_prompt() => {
-                let words = if self.id == DEFAULT_ID { "Vault password: ".to_owned() } else { format!("Vault password ({}): ", self.id) };
+                let words = if self.id == DEFAULT_ID {
+                    "Vault password: ".to_owned()
+                } else {
+                    format!("Vault password ({}): ", self.id)
+                };
                 ask(&words)?.into_bytes()
             }
             path => from_file(&expand_home(path), &self.id, known)?,
         };
         if password.is_empty() {
             return Err(Box::new(
-                Diagnostic::input(format!("the vault password for `{}` is empty", self.id)).note(format!("from {}", self.source)),
+                Diagnostic::input(format!("the vault password for `{}` is empty", self.id))
+                    .note(format!("from {}", self.source)),
             ));
         }
         Ok(Secret { id: self.id.clone(), password })
@@ -59,7 +65,10 @@ impl Wanted {
 ///
 /// # Errors
 /// No password could be obtained.
-pub fn collect(wanted: &[Wanted], ask: Ask<'_>) -> Result<(Vec<Secret>, Vec<Diagnostic>), Vec<Diagnostic>> {
+pub fn collect(
+    wanted: &[Wanted],
+    ask: Ask<'_>,
+) -> Result<(Vec<Secret>, Vec<Diagnostic>), Vec<Diagnostic>> {
     let (mut secrets, mut missing) = (Vec::new(), Vec::new());
     for one in wanted {
         match one.secret(&secrets, ask) {
@@ -78,10 +87,14 @@ fn expand_home(path: &str) -> PathBuf {
     }
 }
 
-/// Reads a password file, trimmed and decrypted with `known` if it is vaulted. An executable file is run instead.
+/// Reads a password file, trimmed and decrypted with `known` if it is vaulted. An executable file
+/// is run instead.
 fn from_file(path: &Path, id: &str, known: &[Secret]) -> Result<Vec<u8>> {
     let cannot = |e: std::io::Error| {
-        Box::new(Diagnostic::input(format!("cannot read the vault password file `{}`", path.display())).note(e.to_string()))
+        Box::new(
+            Diagnostic::input(format!("cannot read the vault password file `{}`", path.display()))
+                .note(e.to_string()),
+        )
     };
     let metadata = std::fs::metadata(path).map_err(cannot)?;
     if metadata.is_file() && metadata.permissions().mode() & 0o111 != 0 {
@@ -103,18 +116,29 @@ fn from_script(path: &Path, id: &str) -> Result<Vec<u8>> {
         command.args(["--vault-id", id]);
     }
     let failed = |summary: String| Diagnostic::new(Kind::System, summary);
-    let started = command.stdin(Stdio::inherit()).stdout(Stdio::piped()).stderr(Stdio::inherit()).spawn();
-    let output = started.and_then(|child| crate::files::output::finished(child, &path.display().to_string())).map_err(|e| {
-        let error = failed(format!("cannot run the vault password script `{}`", path.display())).note(e.to_string());
-        Box::new(error.hint("if it is no script but holds the password, take its execute bits away: chmod -x"))
-    })?;
+    let started =
+        command.stdin(Stdio::inherit()).stdout(Stdio::piped()).stderr(Stdio::inherit()).spawn();
+    let output = started
+        .and_then(|child| crate::files::output::finished(child, &path.display().to_string()))
+        .map_err(|e| {
+            let error =
+                failed(format!("cannot run the vault password script `{}`", path.display()))
+                    .note(e.to_string());
+            Box::new(error.hint(
+                "if it is no script but holds the password, take its execute bits away: chmod -x",
+            ))
+        })?;
     if !output.status.success() {
-        let error = failed(format!("the vault password script `{}` failed", path.display())).note(output.status.to_string());
+        let error = failed(format!("the vault password script `{}` failed", path.display()))
+            .note(output.status.to_string());
         return Err(Box::new(match output.status.code() {
-            Some(2) if client => error.note(format!("it knows no password for the vault id `{id}`")),
+            Some(2) if client => {
+                error.note(format!("it knows no password for the vault id `{id}`"))
+            }
             _ => error,
         }));
     }
-    let end = output.stdout.iter().rposition(|b| !matches!(b, b'\r' | b'\n')).map_or(0, |last| last + 1);
+    let end =
+        output.stdout.iter().rposition(|b| !matches!(b, b'\r' | b'\n')).map_or(0, |last| last + 1);
     Ok(output.stdout[..end].to_vec())
 }

@@ -26,11 +26,17 @@ impl Redaction {
         for value in values {
             collect(value, false, &mut texts);
         }
-        let parts: Vec<String> = texts.iter().flat_map(|t| vault.within(t)).map(|t| t.to_string()).collect();
+        let parts: Vec<String> =
+            texts.iter().flat_map(|t| vault.within(t)).map(|t| t.to_string()).collect();
         texts.extend(parts);
         texts.extend(vault.registered().iter().map(ToString::to_string));
-        let lines: Vec<String> =
-            texts.iter().flat_map(|t| t.lines()).map(str::trim).filter(|l| l.len() >= MIN_LINE_BYTES).map(str::to_owned).collect();
+        let lines: Vec<String> = texts
+            .iter()
+            .flat_map(|t| t.lines())
+            .map(str::trim)
+            .filter(|l| l.len() >= MIN_LINE_BYTES)
+            .map(str::to_owned)
+            .collect();
         texts.extend(lines);
         let quoted: Vec<String> = texts.iter().flat_map(|text| quoted(text)).collect();
         texts.extend(quoted);
@@ -52,7 +58,11 @@ impl Redaction {
     }
 
     fn with_texts(&self, others: &Redaction, min_bytes: usize) -> Option<Redaction> {
-        let new: Vec<&String> = others.texts.iter().filter(|text| text.len() >= min_bytes && !self.texts.contains(text)).collect();
+        let new: Vec<&String> = others
+            .texts
+            .iter()
+            .filter(|text| text.len() >= min_bytes && !self.texts.contains(text))
+            .collect();
         if new.is_empty() {
             return None;
         }
@@ -73,10 +83,13 @@ impl Redaction {
 
     /// Returns true if a string contains a secret.
     pub fn repeats(&self, text: &str) -> bool {
-        self.texts.iter().any(|t| if t.len() < MIN_SECRET_BYTES { t.as_str() == text } else { text.contains(t.as_str()) })
+        self.texts.iter().any(|t| {
+            if t.len() < MIN_SECRET_BYTES { t.as_str() == text } else { text.contains(t.as_str()) }
+        })
     }
 
-    /// Replaces each secret in a string with `REDACTED`, except those shorter than `MIN_SECRET_BYTES`.
+    /// Replaces each secret in a string with `REDACTED`, except those shorter than
+    /// `MIN_SECRET_BYTES`.
     pub fn text(&self, text: &str) -> String {
         self.texts
             .iter()
@@ -107,7 +120,12 @@ impl Redaction {
 fn quoted(text: &str) -> impl Iterator<Item = String> {
     let between = |quoted: String| quoted[1..quoted.len() - 1].to_owned();
     let json = serde_json::Value::from(text).to_string();
-    let forms = [between(format!("{text:?}")), between(python_quoted(text)), between(json), text.replace('\'', r"'\''")];
+    let forms = [
+        between(format!("{text:?}")),
+        between(python_quoted(text)),
+        between(json),
+        text.replace('\'', r"'\''"),
+    ];
     let text = text.to_owned();
     forms.into_iter().filter(move |form| *form != text)
 }
@@ -144,9 +162,17 @@ mod tests {
     fn a_secret_is_covered_however_it_is_quoted() {
         let secret = "it's \"so\" \\ é";
         let cover = Redaction::of([&Value::str(secret).into_secret()], &Vault::default());
-        for said in [format!("not {secret:?}"), format!("not {}", python_quoted(secret)), format!("not {}", serde_json::json!(secret))] {
+        for said in [
+            format!("not {secret:?}"),
+            format!("not {}", python_quoted(secret)),
+            format!("not {}", serde_json::json!(secret)),
+        ] {
             let quotes = ['"', '\''];
-            assert_eq!(cover.text(&said).replace(REDACTED, "").trim_end_matches(quotes), "not ", "{said}");
+            assert_eq!(
+                cover.text(&said).replace(REDACTED, "").trim_end_matches(quotes),
+                "not ",
+                "{said}"
+            );
         }
     }
 }

@@ -47,13 +47,20 @@ fn opens_what_ansible_vault_made() {
     assert_eq!(Vault::id_of(PROD).as_deref(), Some("prod"));
     // A password given for another vault ID also decrypts it.
     assert!(Vault::new(vec![secret("x", "anders")]).open(PROD, &nowhere()).is_ok());
-    assert!(Vault::new(vec![secret("x", "anders")]).only_own(true).open(PROD, &nowhere()).is_err(), "another id's");
-    assert!(Vault::new(vec![secret("prod", "anders")]).only_own(true).open(PROD, &nowhere()).is_ok());
+    assert!(
+        Vault::new(vec![secret("x", "anders")]).only_own(true).open(PROD, &nowhere()).is_err(),
+        "another id's"
+    );
+    assert!(
+        Vault::new(vec![secret("prod", "anders")]).only_own(true).open(PROD, &nowhere()).is_ok()
+    );
 }
 
 #[test]
 fn writes_what_ansible_vault_writes() {
-    for (text, secret) in [(PLAIN_ID, secret("default", "geheim")), (PROD, secret("prod", "anders"))] {
+    for (text, secret) in
+        [(PLAIN_ID, secret("default", "geheim")), (PROD, secret("prod", "anders"))]
+    {
         let envelope: Envelope = text.parse().unwrap();
         assert_eq!(sealed(b"hello secret\n", &secret, &envelope.salt), text);
     }
@@ -73,7 +80,13 @@ fn says_why_it_does_not_open() {
     let wrong = Vault::new(vec![secret("dev", "falsch")]);
     let error = wrong.open(PROD, &nowhere()).unwrap_err();
     assert_eq!(error.summary, "none of the vault passwords fits");
-    assert_eq!(error.notes, ["it is encrypted for the vault id `prod`, which none of the passwords is for", "tried `dev`"]);
+    assert_eq!(
+        error.notes,
+        [
+            "it is encrypted for the vault id `prod`, which none of the passwords is for",
+            "tried `dev`"
+        ]
+    );
     let error = Vault::default().open(PLAIN_ID, &nowhere()).unwrap_err();
     assert_eq!(error.summary, "this is encrypted, and no vault password was given");
     let vault = Vault::new(vec![secret("default", "geheim")]);
@@ -84,9 +97,15 @@ fn says_why_it_does_not_open() {
         ("AES256", "AES", "its cipher is not AES256"),
     ] {
         let error = vault.open(&PLAIN_ID.replace(from, to), &nowhere()).unwrap_err();
-        assert_eq!((error.summary.as_str(), error.label.as_deref()), ("this encrypted text is damaged", Some(why)));
+        assert_eq!(
+            (error.summary.as_str(), error.label.as_deref()),
+            ("this encrypted text is damaged", Some(why))
+        );
     }
-    assert!(vault.open(&PLAIN_ID.replace("3738\n", "3739\n"), &nowhere()).is_err(), "a changed text does not open");
+    assert!(
+        vault.open(&PLAIN_ID.replace("3738\n", "3739\n"), &nowhere()).is_err(),
+        "a changed text does not open"
+    );
     assert!(!format!("{vault:?}").contains("geheim"));
 }
 
@@ -104,7 +123,14 @@ fn passwords_come_from_files_scripts_and_questions() {
     let script = file("ask", "#!/bin/sh\necho \"script:$*\"\n", 0o700);
     let client = file("keys-client", "#!/bin/sh\necho \"$1 $2\"\n", 0o700);
     let sealed = file("sealed", &seal(b"inner\n", &secret("default", "geheim")).unwrap(), 0o600);
-    let wanted = [plain.clone(), script, format!("prod@{client}"), "dev@prompt".into(), sealed, "x@/no/such".into()];
+    let wanted = [
+        plain.clone(),
+        script,
+        format!("prod@{client}"),
+        "dev@prompt".into(),
+        sealed,
+        "x@/no/such".into(),
+    ];
     let wanted: Vec<Wanted> = wanted.iter().map(|w| Wanted::parse(w)).collect();
     let (secrets, missing) = collect(&wanted, &|words| Ok(format!("said to {words}"))).unwrap();
     let expected = [
@@ -117,5 +143,10 @@ fn passwords_come_from_files_scripts_and_questions() {
     assert_eq!(secrets, expected.map(|(id, password)| secret(id, password)));
     assert_eq!(missing.len(), 1);
     assert!(collect(&[Wanted::parse("/no/such")], &|_| Ok(String::new())).is_err());
-    assert!(collect(&[Wanted::parse(&file("empty", "\n", 0o600))], &|_| Ok(String::new())).unwrap_err()[0].summary.contains("empty"));
+    assert!(
+        collect(&[Wanted::parse(&file("empty", "\n", 0o600))], &|_| Ok(String::new())).unwrap_err()
+            [0]
+        .summary
+        .contains("empty")
+    );
 }

@@ -8,7 +8,9 @@ use libyaml_safer::{Error, Mark};
 /// Returns the error for vault-encrypted text that is parsed as YAML without being decrypted.
 pub(super) fn encrypted(source: &Source) -> Diagnostic {
     let place = Place { source: source.clone(), line: 1, column: 1, length: 14 };
-    Diagnostic::input("an encrypted text cannot be read as YAML here").at(&place).hint("decrypt it first: `engine vault decrypt`")
+    Diagnostic::input("an encrypted text cannot be read as YAML here")
+        .at(&place)
+        .hint("decrypt it first: `engine vault decrypt`")
 }
 
 /// Converts a YAML parser error to a located diagnostic, with a hint that fits the line.
@@ -32,12 +34,14 @@ pub(super) fn broken(source: &Source, error: &Error) -> Diagnostic {
 
 /// For an unterminated construct, returns its start, which is more useful than the end of the file.
 fn better_mark(error: &Error) -> Option<Mark> {
-    let start_tells = matches!(error.problem(), "could not find expected ':'" | "found unexpected end of stream")
-        || error.context() == Some("while scanning an alias");
+    let start_tells =
+        matches!(error.problem(), "could not find expected ':'" | "found unexpected end of stream")
+            || error.context() == Some("while scanning an alias");
     error.context_mark().filter(|_| start_tells)
 }
 
-/// Converts a parser mark to a place; a mark past the end of the file becomes the end of its last line.
+/// Converts a parser mark to a place; a mark past the end of the file becomes the end of its last
+/// line.
 fn at(source: &Source, mark: Mark) -> Place {
     let clamp = |n: u64| u32::try_from(n + 1).unwrap_or(u32::MAX);
     let (mut line, mut column) = (clamp(mark.line), clamp(mark.column));
@@ -53,17 +57,27 @@ fn at(source: &Source, mark: Mark) -> Place {
 /// Rewords common parser errors in plainer terms.
 fn summary(problem: &str) -> String {
     match problem {
-        "mapping values are not allowed in this context" => "a `key: value` pair cannot start here".into(),
+        "mapping values are not allowed in this context" => {
+            "a `key: value` pair cannot start here".into()
+        }
         "did not find expected key" => "expected a key here".into(),
         "could not find expected ':'" => "this key has no `:`".into(),
         "found unexpected end of stream" => "a quoted text never ends".into(),
-        "found character that cannot start any token" => "a value cannot start with this character".into(),
+        "found character that cannot start any token" => {
+            "a value cannot start with this character".into()
+        }
         "did not find expected '-' indicator" => "expected the next `-` of a list here".into(),
-        "block sequence entries are not allowed in this context" => "a list item cannot start here".into(),
-        "did not find expected <document start>" => "the document has ended before this line".into(),
+        "block sequence entries are not allowed in this context" => {
+            "a list item cannot start here".into()
+        }
+        "did not find expected <document start>" => {
+            "the document has ended before this line".into()
+        }
         "did not find expected alphabetic or numeric character"
         | "did not find expected ',' or ']'"
-        | "did not find expected ',' or '}'" => problem.replace("did not find expected", "expected").replace('\'', "`"),
+        | "did not find expected ',' or '}'" => {
+            problem.replace("did not find expected", "expected").replace('\'', "`")
+        }
         other => other.to_owned(),
     }
 }
@@ -110,7 +124,11 @@ fn advice(error: &Error, line: &str, above: &str) -> Option<String> {
 fn template_advice(line: &str) -> Option<String> {
     let (_, value) = line.split_once(": ").or_else(|| line.split_once("- "))?;
     let value = value.trim();
-    value.starts_with("{{").then(|| quoted(line, value)).flatten().map(|fixed| format!("quote it: {fixed}"))
+    value
+        .starts_with("{{")
+        .then(|| quoted(line, value))
+        .flatten()
+        .map(|fixed| format!("quote it: {fixed}"))
 }
 
 /// Returns the line with `value` put in quotes, as a suggested fix; `None` if the value is empty.
@@ -123,21 +141,34 @@ fn quoted(line: &str, value: &str) -> Option<String> {
     (!value.is_empty()).then(|| format!("`{}`", line.trim().replacen(value, &quoted, 1)))
 }
 
-/// Returns the error for a parser failure without a position, pointing at the first character that YAML forbids if there is one.
+/// Returns the error for a parser failure without a position, pointing at the first character that
+/// YAML forbids if there is one.
 fn unreadable(source: &Source, error: &Error) -> Diagnostic {
-    let allowed =
-        |c: char| matches!(c, '\t' | '\n' | '\r' | ' '..='~' | '\u{85}' | '\u{a0}'..='\u{fefe}' | '\u{ff00}'..='\u{fffd}' | '\u{10000}'..);
+    let allowed = |c: char| matches!(c, '\t' | '\n' | '\r' | ' '..='~' | '\u{85}' | '\u{a0}'..='\u{fefe}' | '\u{ff00}'..='\u{fffd}' | '\u{10000}'..);
     for (number, line) in source.text().lines().enumerate() {
         if let Some((column, character)) = line.chars().enumerate().find(|(_, c)| !allowed(*c)) {
             let clamp = |n: usize| u32::try_from(n + 1).unwrap_or(u32::MAX);
-            let place = Place { source: source.clone(), line: clamp(number), column: clamp(column), length: 1 };
+            let place = Place {
+                source: source.clone(),
+                line: clamp(number),
+                column: clamp(column),
+                length: 1,
+            };
             return Diagnostic::input("YAML does not allow this character")
                 .at(&place)
                 .label(format!("U+{:04X}", u32::from(character)))
-                .hint(format!("remove it, or write \"\\u{:04X}\" in a double-quoted text", u32::from(character)));
+                .hint(format!(
+                    "remove it, or write \"\\u{:04X}\" in a double-quoted text",
+                    u32::from(character)
+                ));
         }
     }
-    Diagnostic::input(error.problem()).at(&Place { source: source.clone(), line: 0, column: 0, length: 0 })
+    Diagnostic::input(error.problem()).at(&Place {
+        source: source.clone(),
+        line: 0,
+        column: 0,
+        length: 0,
+    })
 }
 
 /// Returns the error for `key: {{ x }}` without quotes, or for another container as a key.
@@ -150,7 +181,9 @@ pub(super) fn container_key(key: &Node) -> Diagnostic {
             .at(&Place { column: place.column - 1, length: 2, ..place.clone() })
             .label("YAML reads `{` as the start of a dictionary")
             .hint(hint),
-        None => Diagnostic::input(format!("a {} cannot be a key", key.type_name())).at(place).hint("quote the key to make it text"),
+        None => Diagnostic::input(format!("a {} cannot be a key", key.type_name()))
+            .at(place)
+            .hint("quote the key to make it text"),
     }
 }
 
@@ -166,16 +199,27 @@ pub(super) fn duplicate(key: &Node, first: &Node) -> Diagnostic {
 }
 
 pub(super) fn unknown_tag(tag: &str, place: &Place) -> Diagnostic {
-    let shown = tag.strip_prefix("tag:yaml.org,2002:").map_or_else(|| tag.to_owned(), |name| format!("!!{name}"));
+    let shown = tag
+        .strip_prefix("tag:yaml.org,2002:")
+        .map_or_else(|| tag.to_owned(), |name| format!("!!{name}"));
     let complaint = Diagnostic::input(format!("unknown YAML tag `{shown}`")).at(place);
-    match modules::shared_arguments::nearest(&shown, ["!vault", "!unsafe", "!!str", "!!int", "!!float", "!!bool", "!!binary"]) {
+    match modules::shared_arguments::nearest(
+        &shown,
+        ["!vault", "!unsafe", "!!str", "!!int", "!!float", "!!bool", "!!binary"],
+    ) {
         Some(name) => complaint.hint(format!("did you mean `{name}`?")),
         None => complaint.hint("quote the value if the `!` belongs to it"),
     }
 }
 
-pub(super) fn unknown_alias<'a>(name: &str, known: impl Iterator<Item = &'a str>, place: &Place) -> Diagnostic {
-    let complaint = Diagnostic::input(format!("no anchor `&{name}` before this alias")).at(place).nearest(name, known);
+pub(super) fn unknown_alias<'a>(
+    name: &str,
+    known: impl Iterator<Item = &'a str>,
+    place: &Place,
+) -> Diagnostic {
+    let complaint = Diagnostic::input(format!("no anchor `&{name}` before this alias"))
+        .at(place)
+        .nearest(name, known);
     complaint.hint("quote the value if the `*` belongs to it")
 }
 
@@ -184,5 +228,8 @@ pub(super) fn too_deep(place: &Place, limit: usize) -> Diagnostic {
 }
 
 pub(super) fn too_big(place: &Place, limit: u64) -> Diagnostic {
-    Diagnostic::input(format!("this file has more than {limit} values once its aliases are written out")).at(place)
+    Diagnostic::input(format!(
+        "this file has more than {limit} values once its aliases are written out"
+    ))
+    .at(place)
 }

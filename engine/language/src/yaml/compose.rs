@@ -57,7 +57,15 @@ pub(super) fn compose(source: &Source) -> Result<Documents> {
     let last_line = (!complete).then(|| text.lines().count() as u64);
     let mut parser = Parser::new();
     parser.set_input_string(&mut bytes);
-    let mut composer = Composer { source, parser, anchors: HashMap::new(), warnings: Vec::new(), depth: 0, size: 0, last_line };
+    let mut composer = Composer {
+        source,
+        parser,
+        anchors: HashMap::new(),
+        warnings: Vec::new(),
+        depth: 0,
+        size: 0,
+        last_line,
+    };
     let mut nodes = Vec::new();
     loop {
         match composer.next()?.data {
@@ -82,7 +90,12 @@ impl Composer<'_, '_, '_> {
 
     fn place(&self, from: Mark, to: Mark) -> Place {
         let length = if from.line == to.line { to.column.saturating_sub(from.column) } else { 0 };
-        Place { source: self.source.clone(), line: clamp(from.line + 1), column: clamp(from.column + 1), length: clamp(length) }
+        Place {
+            source: self.source.clone(),
+            line: clamp(from.line + 1),
+            column: clamp(from.column + 1),
+            length: clamp(length),
+        }
     }
 
     /// Builds the node that starts with this event, consuming the events of its contents.
@@ -92,7 +105,10 @@ impl Composer<'_, '_, '_> {
             EventData::Alias { anchor } => self.alias(&anchor, place),
             EventData::Scalar { anchor, tag, mut value, style, .. } => {
                 let block = matches!(style, ScalarStyle::Literal | ScalarStyle::Folded);
-                if block && self.last_line.is_some_and(|last| event.end_mark.line >= last) && value.ends_with('\n') {
+                if block
+                    && self.last_line.is_some_and(|last| event.end_mark.line >= last)
+                    && value.ends_with('\n')
+                {
                     value.pop();
                 }
                 self.open(anchor.as_deref(), &place)?;
@@ -112,8 +128,14 @@ impl Composer<'_, '_, '_> {
         }
     }
 
-    /// Reads a list or dictionary with `read`, registering its anchor and enforcing the limits of depth and size.
-    fn nested(&mut self, anchor: Option<String>, place: &Place, read: impl FnOnce(&mut Self) -> Result<Built>) -> Result<Built> {
+    /// Reads a list or dictionary with `read`, registering its anchor and enforcing the limits of
+    /// depth and size.
+    fn nested(
+        &mut self,
+        anchor: Option<String>,
+        place: &Place,
+        read: impl FnOnce(&mut Self) -> Result<Built>,
+    ) -> Result<Built> {
         self.open(anchor.as_deref(), place)?;
         self.grow(1, place)?;
         self.depth += 1;
@@ -131,8 +153,9 @@ impl Composer<'_, '_, '_> {
         match self.anchors.insert(anchor.to_owned(), Anchored::Open) {
             None => Ok(()),
             Some(first) => {
-                let mut error =
-                    Diagnostic::input(format!("the anchor `&{anchor}` is used twice")).at(place).label("second use of this name");
+                let mut error = Diagnostic::input(format!("the anchor `&{anchor}` is used twice"))
+                    .at(place)
+                    .label("second use of this name");
                 if let Anchored::Done(first) = first {
                     error = error.note(format!("first use: {}", first.node.place()));
                 }
@@ -149,7 +172,8 @@ impl Composer<'_, '_, '_> {
         built
     }
 
-    /// Adds `size` to the count of nodes, in which an alias counts at each use, and fails above `NODE_LIMIT`.
+    /// Adds `size` to the count of nodes, in which an alias counts at each use, and fails above
+    /// `NODE_LIMIT`.
     fn grow(&mut self, size: u64, place: &Place) -> Result<()> {
         self.size = self.size.saturating_add(size);
         if self.size > NODE_LIMIT {
@@ -169,9 +193,15 @@ impl Composer<'_, '_, '_> {
                 Ok(built)
             }
             Some(Anchored::Open) => Err(Box::new(
-                Diagnostic::input(format!("`*{anchor}` stands inside of what it names")).at(&place).label("would contain itself"),
+                Diagnostic::input(format!("`*{anchor}` stands inside of what it names"))
+                    .at(&place)
+                    .label("would contain itself"),
             )),
-            None => Err(Box::new(advice::unknown_alias(anchor, self.anchors.keys().map(String::as_str), &place))),
+            None => Err(Box::new(advice::unknown_alias(
+                anchor,
+                self.anchors.keys().map(String::as_str),
+                &place,
+            ))),
         }
     }
 
@@ -188,7 +218,11 @@ impl Composer<'_, '_, '_> {
             items.push(item.node);
         }
         let node = Node::new(place.clone(), Data::List(items));
-        Ok(Built { node: apply_tag(node, tag, &["seq", "omap", "pairs"], &place)?, size, height: height + 1 })
+        Ok(Built {
+            node: apply_tag(node, tag, &["seq", "omap", "pairs"], &place)?,
+            size,
+            height: height + 1,
+        })
     }
 
     fn map(&mut self, place: Place, tag: Option<&str>) -> Result<Built> {
@@ -215,15 +249,24 @@ impl Composer<'_, '_, '_> {
         let node = Node::new(place.clone(), Data::Map(self.pairs(merged, own)?));
         if tag.and_then(core) == Some("set") {
             let keys = node.as_map().unwrap_or_default().iter().map(|(k, _)| k.clone()).collect();
-            return Ok(Built { node: Node::new(place, Data::List(keys)), size, height: height + 1 });
+            return Ok(Built {
+                node: Node::new(place, Data::List(keys)),
+                size,
+                height: height + 1,
+            });
         }
         Ok(Built { node: apply_tag(node, tag, &["map"], &place)?, size, height: height + 1 })
     }
 
     /// Puts merged pairs before the dictionary's own. For equal keys, the last value is kept at the
     /// position of the first.
-    fn pairs(&mut self, merged: Vec<(Node, Node)>, own: Vec<(Node, Node)>) -> Result<Vec<(Node, Node)>> {
-        let mut pairs: IndexMap<String, (Node, Node)> = IndexMap::with_capacity(merged.len() + own.len());
+    fn pairs(
+        &mut self,
+        merged: Vec<(Node, Node)>,
+        own: Vec<(Node, Node)>,
+    ) -> Result<Vec<(Node, Node)>> {
+        let mut pairs: IndexMap<String, (Node, Node)> =
+            IndexMap::with_capacity(merged.len() + own.len());
         for (key, value) in merged {
             pairs.insert(identity(&key)?, (key, value));
         }
@@ -271,25 +314,39 @@ fn scalar(place: Place, tag: Option<&str>, text: String, style: ScalarStyle) -> 
         Some(tag) => match core(tag) {
             Some("str") => Data::Str(text.into()),
             Some("binary") => Data::Str(binary(&text, &place)?.into()),
-            Some(kind @ ("int" | "float" | "bool" | "null" | "timestamp")) => parse_tagged_scalar(kind, &text, &place)?,
+            Some(kind @ ("int" | "float" | "bool" | "null" | "timestamp")) => {
+                parse_tagged_scalar(kind, &text, &place)?
+            }
             _ => return Err(Box::new(advice::unknown_tag(tag, &place))),
         },
     };
     Ok(Node::new(place, data))
 }
 
-/// Parses a scalar as the type that its tag names (`!!int`, `!!float`, `!!bool`, `!!null`, `!!timestamp`); fails if it is not one.
+/// Parses a scalar as the type that its tag names (`!!int`, `!!float`, `!!bool`, `!!null`,
+/// `!!timestamp`); fails if it is not one.
 fn parse_tagged_scalar(kind: &str, text: &str, place: &Place) -> Result<Data> {
     match (kind, resolve(text)) {
-        ("int", data @ Data::Int(_)) | ("float", data @ Data::Float(_)) | ("bool", data @ Data::Bool(_)) | ("null", data @ Data::Null) => {
-            Ok(data)
-        }
+        ("int", data @ Data::Int(_))
+        | ("float", data @ Data::Float(_))
+        | ("bool", data @ Data::Bool(_))
+        | ("null", data @ Data::Null) => Ok(data),
         ("float", Data::Int(number)) => Ok(Data::Float(number as f64)),
-        ("int", Data::Str(digits)) if digits.bytes().all(|b| b.is_ascii_digit()) => Ok(Data::Str(digits)),
-        ("float", Data::Str(digits)) if digits.parse::<f64>().is_ok() => Ok(Data::Float(digits.parse().unwrap_or(f64::NAN))),
-        ("int", Data::Exact(digits)) if !digits.trim_start_matches('-').contains('-') => Ok(Data::Exact(digits)),
+        ("int", Data::Str(digits)) if digits.bytes().all(|b| b.is_ascii_digit()) => {
+            Ok(Data::Str(digits))
+        }
+        ("float", Data::Str(digits)) if digits.parse::<f64>().is_ok() => {
+            Ok(Data::Float(digits.parse().unwrap_or(f64::NAN)))
+        }
+        ("int", Data::Exact(digits)) if !digits.trim_start_matches('-').contains('-') => {
+            Ok(Data::Exact(digits))
+        }
         ("timestamp", date @ (Data::Exact(_) | Data::Str(_))) => Ok(date),
-        _ => Err(Box::new(Diagnostic::input(format!("`{text}` is not a YAML {kind}")).at(place).label(format!("tagged `!!{kind}`")))),
+        _ => Err(Box::new(
+            Diagnostic::input(format!("`{text}` is not a YAML {kind}"))
+                .at(place)
+                .label(format!("tagged `!!{kind}`")),
+        )),
     }
 }
 
@@ -297,8 +354,12 @@ fn parse_tagged_scalar(kind: &str, text: &str, place: &Place) -> Result<Data> {
 fn binary(text: &str, place: &Place) -> Result<String> {
     use base64::Engine;
     let compact: String = text.split_whitespace().collect();
-    let refuse = |why: String| Box::new(Diagnostic::input("cannot read this `!!binary` value").at(place).label(why));
-    let bytes = base64::engine::general_purpose::STANDARD.decode(compact).map_err(|e| refuse(e.to_string()))?;
+    let refuse = |why: String| {
+        Box::new(Diagnostic::input("cannot read this `!!binary` value").at(place).label(why))
+    };
+    let bytes = base64::engine::general_purpose::STANDARD
+        .decode(compact)
+        .map_err(|e| refuse(e.to_string()))?;
     Ok(byte_text::lossless(&bytes))
 }
 

@@ -10,7 +10,10 @@ pub(super) fn with_whole_characters(text: &str) -> Cow<'_, str> {
     let has_halves = text.contains("\\ud") || text.contains("\\uD");
     // Backslashes are literal in YAML block and plain scalars, so only text that is entirely JSON
     // can be rewritten.
-    if !has_halves || !text.trim_start().starts_with(['{', '[']) || serde_json::from_str::<IgnoredAny>(text).is_err() {
+    if !has_halves
+        || !text.trim_start().starts_with(['{', '['])
+        || serde_json::from_str::<IgnoredAny>(text).is_err()
+    {
         return Cow::Borrowed(text);
     }
     let (mut out, mut rest) = (String::with_capacity(text.len()), text);
@@ -36,7 +39,10 @@ pub(super) fn with_whole_characters(text: &str) -> Cow<'_, str> {
 /// Decodes a surrogate pair escape such as `\uD83D\uDE00` at the start of the text.
 fn decode_surrogate_pair(text: &str) -> Option<char> {
     let half = |from: usize| u16::from_str_radix(text.get(from..from + 4)?, 16).ok();
-    let units = [half(2).filter(|_| text.starts_with("\\u"))?, half(8).filter(|_| text[6..].starts_with("\\u"))?];
+    let units = [
+        half(2).filter(|_| text.starts_with("\\u"))?,
+        half(8).filter(|_| text[6..].starts_with("\\u"))?,
+    ];
     let character = char::decode_utf16(units).next()?.ok()?;
     (character.len_utf16() == 2).then_some(character)
 }
@@ -49,7 +55,11 @@ mod tests {
     fn only_json_is_changed() {
         let changed = |text: &str| with_whole_characters(text).into_owned();
         assert_eq!(changed(r#"{"a": "x\ud83d\ude00\u00e4\n"}"#), r#"{"a": "x\U0001F600\u00e4\n"}"#);
-        assert_eq!(changed(r#"["\\ud83d", "\uD83D\uDE00"]"#), r#"["\\ud83d", "\U0001F600"]"#, "an escaped backslash is no escape");
+        assert_eq!(
+            changed(r#"["\\ud83d", "\uD83D\uDE00"]"#),
+            r#"["\\ud83d", "\U0001F600"]"#,
+            "an escaped backslash is no escape"
+        );
         for text in [r"a: \ud83d\ude00", r"{a: \ud83d\ude00}", r#"{"a": "é"}"#] {
             assert_eq!(changed(text), text);
         }

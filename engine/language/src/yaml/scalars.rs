@@ -9,8 +9,12 @@ use std::sync::LazyLock;
 pub(super) fn resolve(text: &str) -> Data {
     match text {
         "" | "~" | "null" | "Null" | "NULL" => return Data::Null,
-        "yes" | "Yes" | "YES" | "true" | "True" | "TRUE" | "on" | "On" | "ON" => return Data::Bool(true),
-        "no" | "No" | "NO" | "false" | "False" | "FALSE" | "off" | "Off" | "OFF" => return Data::Bool(false),
+        "yes" | "Yes" | "YES" | "true" | "True" | "TRUE" | "on" | "On" | "ON" => {
+            return Data::Bool(true);
+        }
+        "no" | "No" | "NO" | "false" | "False" | "FALSE" | "off" | "Off" | "OFF" => {
+            return Data::Bool(false);
+        }
         _ => {}
     }
     // Most scalars are words. Compiling a regex takes longer than parsing a small playbook, so do
@@ -20,10 +24,13 @@ pub(super) fn resolve(text: &str) -> Data {
     }
     let is_exact = || {
         let may_be_moment = text.as_bytes().get(4) == Some(&b'-');
-        may_be_moment && matches(&TIMESTAMP, text) || text.len() > MAX_SAFE_INTEGER_CHARS && matches(&INTEGER, text)
+        may_be_moment && matches(&TIMESTAMP, text)
+            || text.len() > MAX_SAFE_INTEGER_CHARS && matches(&INTEGER, text)
     };
     let number = parse_integer(text).map(Data::Int).or_else(|| parse_float(text).map(Data::Float));
-    number.unwrap_or_else(|| if is_exact() { Data::Exact(text.into()) } else { Data::Str(text.into()) })
+    number.unwrap_or_else(|| {
+        if is_exact() { Data::Exact(text.into()) } else { Data::Str(text.into()) }
+    })
 }
 
 /// Any integer literal with at most this many characters fits in 64 bits.
@@ -67,7 +74,9 @@ fn parse_integer(text: &str) -> Option<i64> {
     } else if digits.len() > 1 && digits.starts_with('0') {
         i128::from_str_radix(digits, 8).ok()?
     } else {
-        digits.split(':').try_fold(0i128, |sum, part| sum.checked_mul(60)?.checked_add(part.parse().ok()?))?
+        digits
+            .split(':')
+            .try_fold(0i128, |sum, part| sum.checked_mul(60)?.checked_add(part.parse().ok()?))?
     };
     i64::try_from(if negative { -number } else { number }).ok()
 }
@@ -82,7 +91,9 @@ fn parse_float(text: &str) -> Option<f64> {
     let number = match digits {
         ".inf" => f64::INFINITY,
         ".nan" => f64::NAN,
-        _ => digits.split(':').try_fold(0.0, |sum: f64, part| Some(sum * 60.0 + part.parse::<f64>().ok()?))?,
+        _ => digits
+            .split(':')
+            .try_fold(0.0, |sum: f64, part| Some(sum * 60.0 + part.parse::<f64>().ok()?))?,
     };
     Some(if negative { -number } else { number })
 }
@@ -123,7 +134,10 @@ mod tests {
             ("1:99", "Str(\"1:99\")"),
             ("9223372036854775807", "Int(9223372036854775807)"),
             ("9223372036854775808", "Exact(\"9223372036854775808\")"),
-            ("123456789012345678901234567890123456789012345678901", "Exact(\"123456789012345678901234567890123456789012345678901\")"),
+            (
+                "123456789012345678901234567890123456789012345678901",
+                "Exact(\"123456789012345678901234567890123456789012345678901\")",
+            ),
             ("1.5", "Float(1.5)"),
             ("1.", "Float(1.0)"),
             (".5", "Float(0.5)"),

@@ -16,7 +16,9 @@ pub(super) fn check(source: &Source, text: &str) -> Result<()> {
     if !text.contains('!') {
         return Ok(());
     }
-    let Some(suspect) = SUSPECT.as_ref().filter(|suspect| suspect.is_match(text)) else { return Ok(()) };
+    let Some(suspect) = SUSPECT.as_ref().filter(|suspect| suspect.is_match(text)) else {
+        return Ok(());
+    };
     // Replacing those commas with spaces preserves all offsets. A match is a real tag if a tagged
     // node starts at its offset in the copy.
     let mut copy = text.as_bytes().to_vec();
@@ -36,8 +38,14 @@ pub(super) fn check(source: &Source, text: &str) -> Result<()> {
         Ok(Some((mark, tag))) => {
             let number = |n: u64| u32::try_from(n + 1).unwrap_or(u32::MAX);
             let length = u32::try_from(tag.chars().count()).unwrap_or(0);
-            let place = Place { source: source.clone(), line: number(mark.line), column: number(mark.column), length };
-            let error = Diagnostic::input(format!("a value is missing after the tag `{tag}`")).at(&place);
+            let place = Place {
+                source: source.clone(),
+                line: number(mark.line),
+                column: number(mark.column),
+                length,
+            };
+            let error =
+                Diagnostic::input(format!("a value is missing after the tag `{tag}`")).at(&place);
             Err(Box::new(error.hint("quote the value if the `!` belongs to it")))
         }
         Ok(None) => Ok(()),
@@ -63,7 +71,10 @@ fn parse_error(text: &[u8]) -> Option<Error> {
 ///
 /// # Errors
 /// The text has a syntax error elsewhere.
-fn first_tag<'a>(text: &[u8], suspects: &HashMap<u64, &'a str>) -> std::result::Result<Option<(Mark, &'a str)>, ()> {
+fn first_tag<'a>(
+    text: &[u8],
+    suspects: &HashMap<u64, &'a str>,
+) -> std::result::Result<Option<(Mark, &'a str)>, ()> {
     let mut input = text;
     let mut parser = Parser::new();
     parser.set_input_string(&mut input);
@@ -71,12 +82,19 @@ fn first_tag<'a>(text: &[u8], suspects: &HashMap<u64, &'a str>) -> std::result::
     loop {
         let event = match parser.parse() {
             Ok(event) => event,
-            Err(error) => return error.problem_mark().and_then(|m| Some((m, *suspects.get(&m.index)?))).map(Some).ok_or(()),
+            Err(error) => {
+                return error
+                    .problem_mark()
+                    .and_then(|m| Some((m, *suspects.get(&m.index)?)))
+                    .map(Some)
+                    .ok_or(());
+            }
         };
         let (anchor, tag) = match event.data {
             EventData::StreamEnd => return Ok(None),
             EventData::Scalar { anchor, tag, .. } => (anchor, tag),
-            EventData::SequenceStart { anchor, tag, .. } | EventData::MappingStart { anchor, tag, .. } => {
+            EventData::SequenceStart { anchor, tag, .. }
+            | EventData::MappingStart { anchor, tag, .. } => {
                 depth += 1;
                 (anchor, tag)
             }

@@ -19,8 +19,14 @@ fn values_are_those_of_ansible() {
         ("\u{feff}a: 1", "{'a': 1}"),
         ("[yes, 'yes', 0755, \"0755\", 1:30, ~, '']", "[True, 'yes', 493, '0755', 90, None, '']"),
         ("a: &x {k: [1]}\nb: *x", "{'a': {'k': [1]}, 'b': {'k': [1]}}"),
-        ("a: !!timestamp 2026-01-02\nb: !!int 9223372036854775808", "{'a': '2026-01-02', 'b': '9223372036854775808'}"),
-        ("a: !!str 5\nb: !!int '5'\nc: !!float 5\nd: ! 5\ne: !!bool 'yes'", "{'a': '5', 'b': 5, 'c': 5.0, 'd': '5', 'e': True}"),
+        (
+            "a: !!timestamp 2026-01-02\nb: !!int 9223372036854775808",
+            "{'a': '2026-01-02', 'b': '9223372036854775808'}",
+        ),
+        (
+            "a: !!str 5\nb: !!int '5'\nc: !!float 5\nd: ! 5\ne: !!bool 'yes'",
+            "{'a': '5', 'b': 5, 'c': 5.0, 'd': '5', 'e': True}",
+        ),
         ("a: !!binary aGVs\n  \nb: !!set {x, y}", "{'a': 'hel', 'b': ['x', 'y']}"),
         ("a: |\n  x\n  y\nb: >-\n  x\n  y", "{'a': 'x\\ny\\n', 'b': 'x y'}"),
         ("a: |\n  x\n  y", "{'a': 'x\\ny'}"),
@@ -57,10 +63,16 @@ fn merge_keys_follow_pyyaml() {
 
 #[test]
 fn marks_survive() {
-    let documents = read("v: !vault |\n  $ANSIBLE_VAULT;1.1;AES256\n  31\nu: !unsafe '{{ x }}'\nl: !unsafe ['{{ y }}']");
+    let documents = read(
+        "v: !vault |\n  $ANSIBLE_VAULT;1.1;AES256\n  31\nu: !unsafe '{{ x }}'\nl: !unsafe ['{{ y }}']",
+    );
     let node = &documents.nodes[0];
-    assert!(matches!(node.get("v").unwrap().data(), Data::Vault(t) if t.starts_with("$ANSIBLE_VAULT")));
-    assert!(matches!(node.get("u").unwrap().data(), Data::Unsafe(t) if t.as_str() == Some("{{ x }}")));
+    assert!(
+        matches!(node.get("v").unwrap().data(), Data::Vault(t) if t.starts_with("$ANSIBLE_VAULT"))
+    );
+    assert!(
+        matches!(node.get("u").unwrap().data(), Data::Unsafe(t) if t.as_str() == Some("{{ x }}"))
+    );
     assert!(matches!(node.get("l").unwrap().data(), Data::Unsafe(t) if t.as_list().is_some()));
 }
 
@@ -81,9 +93,23 @@ fn places_count_characters_from_one() {
 #[test]
 fn duplicate_keys_warn_and_the_last_wins() {
     let documents = read("x: 1\ny: 0\nx: 2\n1: a\ntrue: b\nm: &m {q: 1}\nn: {<<: *m, q: 2, q: 3}");
-    assert_eq!(documents.nodes[0].raw().to_string(), "{'x': 2, 'y': 0, True: 'b', 'm': {'q': 1}, 'n': {'q': 3}}");
-    let places: Vec<String> = documents.warnings.iter().map(|w| format!("{} {}", w.place.as_ref().unwrap(), w.summary)).collect();
-    assert_eq!(places, ["t.yaml:3:1 duplicate key `x`", "t.yaml:5:1 duplicate key `True`", "t.yaml:7:19 duplicate key `q`"]);
+    assert_eq!(
+        documents.nodes[0].raw().to_string(),
+        "{'x': 2, 'y': 0, True: 'b', 'm': {'q': 1}, 'n': {'q': 3}}"
+    );
+    let places: Vec<String> = documents
+        .warnings
+        .iter()
+        .map(|w| format!("{} {}", w.place.as_ref().unwrap(), w.summary))
+        .collect();
+    assert_eq!(
+        places,
+        [
+            "t.yaml:3:1 duplicate key `x`",
+            "t.yaml:5:1 duplicate key `True`",
+            "t.yaml:7:19 duplicate key `q`"
+        ]
+    );
     assert_eq!(documents.warnings[0].notes, ["first use: t.yaml:1:1"]);
 }
 
@@ -94,9 +120,24 @@ fn failure(text: &str) -> Box<crate::diagnostic::Diagnostic> {
 #[test]
 fn errors_say_where_and_what_to_do() {
     let table = [
-        ("a: 1\nb: {{ x }}\n", "2:4", "a value that starts with a template must be quoted", "`b: \"{{ x }}\"`"),
-        ("a: {{ x }}/y\n", "1:4", "a value that starts with a template must be quoted", "`a: \"{{ x }}/y\"`"),
-        ("- {{ x }}/y\n", "1:3", "a value that starts with a template must be quoted", "`- \"{{ x }}/y\"`"),
+        (
+            "a: 1\nb: {{ x }}\n",
+            "2:4",
+            "a value that starts with a template must be quoted",
+            "`b: \"{{ x }}\"`",
+        ),
+        (
+            "a: {{ x }}/y\n",
+            "1:4",
+            "a value that starts with a template must be quoted",
+            "`a: \"{{ x }}/y\"`",
+        ),
+        (
+            "- {{ x }}/y\n",
+            "1:3",
+            "a value that starts with a template must be quoted",
+            "`- \"{{ x }}/y\"`",
+        ),
         ("a: b: c\n", "1:5", "a `key: value` pair cannot start here", "`a: \"b: c\"`"),
         ("a: 1\nb\nc: 2\n", "2:1", "this key has no `:`", "key: value"),
         ("a:\n\tb: 1\n", "2:1", "a value cannot start with this character", "replace the tab"),
@@ -112,9 +153,19 @@ fn errors_say_where_and_what_to_do() {
         ("a: &x [*x]\n", "1:8", "`*x` stands inside of what it names", ""),
         ("a: \"\\d\"\n", "1:5", "found unknown escape character", "single quotes"),
         ("a: x\u{1}\n", "1:5", "YAML does not allow this character", "remove it"),
-        ("$ANSIBLE_VAULT;1.1;AES256\n3131\n", "1:1", "an encrypted text cannot be read as YAML here", "engine vault decrypt"),
+        (
+            "$ANSIBLE_VAULT;1.1;AES256\n3131\n",
+            "1:1",
+            "an encrypted text cannot be read as YAML here",
+            "engine vault decrypt",
+        ),
         ("a: [!ALPHA, b]\n", "1:5", "a value is missing after the tag `!ALPHA`", "quote the value"),
-        ("é: \"!x, y\"\nb: [c, &d !x, y]\n", "2:8", "a value is missing after the tag `!x`", "quote the value"),
+        (
+            "é: \"!x, y\"\nb: [c, &d !x, y]\n",
+            "2:8",
+            "a value is missing after the tag `!x`",
+            "quote the value",
+        ),
         ("a: [\"x\"!, y]\n", "1:8", "a value is missing after the tag `!`", "quote the value"),
         ("a: !!int x\n", "1:4", "`x` is not a YAML int", ""),
     ];
@@ -133,7 +184,11 @@ fn errors_say_where_and_what_to_do() {
 fn a_text_may_be_broken_before_a_tag_that_the_parser_cannot_take() {
     for text in ["{a: [{{1, 2]}}!va, 2]}\n", "{\"a\": {\"b\": [{{1, 2]}}!va, 2]}}!vault |\n"] {
         let error = failure(text);
-        assert_eq!((error.place.unwrap().line, error.summary.as_str()), (1, "expected `,` or `}`"), "{text}");
+        assert_eq!(
+            (error.place.unwrap().line, error.summary.as_str()),
+            (1, "expected `,` or `}`"),
+            "{text}"
+        );
     }
     assert_eq!(shown("a: {b: x !, c: 1}\n"), "{'a': {'b': 'x !', 'c': 1}}");
 }

@@ -2,7 +2,9 @@
 
 use crate::python::datetime::Temporal;
 use crate::python::order::order;
-use libyaml_safer::{Break, Emitter, Encoding, Event, MappingStyle, ScalarStyle, SequenceStyle, VersionDirective};
+use libyaml_safer::{
+    Break, Emitter, Encoding, Event, MappingStyle, ScalarStyle, SequenceStyle, VersionDirective,
+};
 use protocol::byte_text;
 use protocol::value::{Map, Value, python_float};
 use std::collections::{HashMap, HashSet};
@@ -90,25 +92,39 @@ impl Layout {
         emitter.set_break(self.line_break);
         let mut anchors = HashMap::new();
         self.name_anchors(value, &mut HashSet::new(), &mut anchors);
-        let mut writer = Writer { layout: self, emitter, anchors, written: HashSet::new(), astral: AstralEscapes::for_document(value) };
+        let mut writer = Writer {
+            layout: self,
+            emitter,
+            anchors,
+            written: HashSet::new(),
+            astral: AstralEscapes::for_document(value),
+        };
         writer.document(value).expect("the events are well-formed and the output is in memory");
         let Writer { astral, .. } = writer;
         astral.restore(String::from_utf8_lossy(&out).into_owned())
     }
 
     /// Numbers the shared collections in the order of their second occurrence, as PyYAML does.
-    fn name_anchors(&self, value: &Value, seen: &mut HashSet<usize>, anchors: &mut HashMap<usize, String>) {
+    fn name_anchors(
+        &self,
+        value: &Value,
+        seen: &mut HashSet<usize>,
+        anchors: &mut HashMap<usize, String>,
+    ) {
         if let Some(address) = address(value).filter(|address| self.shared.contains(address))
             && !seen.insert(address)
         {
             let name = format!("id{:03}", anchors.len() + 1);
             anchors.entry(address).or_insert(name);
         } else if !self.shared.is_empty() {
-            self.children(value).into_iter().for_each(|child| self.name_anchors(child, seen, anchors));
+            self.children(value)
+                .into_iter()
+                .for_each(|child| self.name_anchors(child, seen, anchors));
         }
     }
 
-    /// Returns the items of a list, or the alternating keys and values of a dictionary, in the order in which they are written.
+    /// Returns the items of a list, or the alternating keys and values of a dictionary, in the
+    /// order in which they are written.
     fn children<'v>(&self, value: &'v Value) -> Vec<&'v Value> {
         match value {
             Value::List(items) => items.iter().collect(),
@@ -145,7 +161,11 @@ struct Writer<'a> {
 impl Writer<'_> {
     fn document(&mut self, value: &Value) -> libyaml_safer::Result<()> {
         self.emitter.emit(Event::stream_start(Encoding::Utf8))?;
-        self.emitter.emit(Event::document_start(self.layout.version, &[], !self.layout.explicit_start))?;
+        self.emitter.emit(Event::document_start(
+            self.layout.version,
+            &[],
+            !self.layout.explicit_start,
+        ))?;
         self.node(value)?;
         self.emitter.emit(Event::document_end(!self.layout.explicit_end))?;
         self.emitter.emit(Event::stream_end())
@@ -158,15 +178,23 @@ impl Writer<'_> {
             return self.emitter.emit(Event::alias(anchor));
         }
         let children = self.layout.children(value);
-        let is_plain =
-            |child: &&Value| self.layout.scalar_style.is_none() && !matches!(child, Value::List(_) | Value::Map(_) | Value::Secret(_));
+        let is_plain = |child: &&Value| {
+            self.layout.scalar_style.is_none()
+                && !matches!(child, Value::List(_) | Value::Map(_) | Value::Secret(_))
+        };
         let is_flow = self.layout.flow_style.unwrap_or_else(|| children.iter().all(is_plain));
         let (start, end) = if matches!(value, Value::List(_)) {
             let style = if is_flow { SequenceStyle::Flow } else { SequenceStyle::Block };
-            (Event::sequence_start(anchor, Some("tag:yaml.org,2002:seq"), true, style), Event::sequence_end())
+            (
+                Event::sequence_start(anchor, Some("tag:yaml.org,2002:seq"), true, style),
+                Event::sequence_end(),
+            )
         } else {
             let style = if is_flow { MappingStyle::Flow } else { MappingStyle::Block };
-            (Event::mapping_start(anchor, Some("tag:yaml.org,2002:map"), true, style), Event::mapping_end())
+            (
+                Event::mapping_start(anchor, Some("tag:yaml.org,2002:map"), true, style),
+                Event::mapping_end(),
+            )
         };
         self.emitter.emit(start)?;
         children.into_iter().try_for_each(|child| self.node(child))?;
@@ -178,7 +206,14 @@ impl Writer<'_> {
             && let Some(ciphertext) = hidden.sealed()
         {
             let text = format!("{}\n", ciphertext.trim_end());
-            return self.emitter.emit(Event::scalar(None, Some("!vault"), &text, false, false, ScalarStyle::Literal));
+            return self.emitter.emit(Event::scalar(
+                None,
+                Some("!vault"),
+                &text,
+                false,
+                false,
+                ScalarStyle::Literal,
+            ));
         }
         let (tag, mut text) = tag_and_text(value);
         let style = match self.layout.scalar_style {
@@ -187,7 +222,11 @@ impl Writer<'_> {
             Some('>') if folds_correctly(&text) => ScalarStyle::Folded,
             Some('|' | '>') => ScalarStyle::Literal,
             _ if self.layout.readable_lines && text.contains('\n') => {
-                text = text.split('\n').map(|line| expand_tabs(line.trim_end())).collect::<Vec<_>>().join("\n");
+                text = text
+                    .split('\n')
+                    .map(|line| expand_tabs(line.trim_end()))
+                    .collect::<Vec<_>>()
+                    .join("\n");
                 ScalarStyle::Literal
             }
             _ => ScalarStyle::Plain,
@@ -204,20 +243,28 @@ fn tag_and_text(value: &Value) -> (&'static str, String) {
         Value::Null => ("null", "null".into()),
         Value::Bool(b) => ("bool", b.to_string()),
         Value::Float(f) if f.is_nan() => ("float", ".nan".into()),
-        Value::Float(f) if f.is_infinite() => ("float", if *f > 0.0 { ".inf" } else { "-.inf" }.into()),
+        Value::Float(f) if f.is_infinite() => {
+            ("float", if *f > 0.0 { ".inf" } else { "-.inf" }.into())
+        }
         Value::Float(f) => {
             // YAML 1.1 requires a point in the mantissa.
             let text = python_float(*f);
             ("float", if text.contains('.') { text } else { text.replace('e', ".0e") })
         }
         _ if value.python_type() == "int" => ("int", value.to_string()),
-        _ if matches!(Temporal::from_data(value), Some(Temporal::Date(_) | Temporal::DateTime(..))) => ("timestamp", value.to_string()),
+        _ if matches!(
+            Temporal::from_data(value),
+            Some(Temporal::Date(_) | Temporal::DateTime(..))
+        ) =>
+        {
+            ("timestamp", value.to_string())
+        }
         _ => ("str", value.to_string()),
     }
 }
 
-/// libyaml-safer 0.3 tests the second character of a line instead of the first to decide whether the line is indented. It then adds or
-/// loses a line break, unless both tests agree.
+/// libyaml-safer 0.3 tests the second character of a line instead of the first to decide whether
+/// the line is indented. It then adds or loses a line break, unless both tests agree.
 fn folds_correctly(text: &str) -> bool {
     let is_blank = |c: Option<char>| matches!(c, None | Some(' ' | '\t'));
     let agrees = |line: &str| is_blank(line.chars().next()) == is_blank(line.chars().nth(1));
@@ -226,15 +273,21 @@ fn folds_correctly(text: &str) -> bool {
 
 fn expand_tabs(line: &str) -> String {
     const TAB_STOP: usize = 8;
-    let pad = |part: &str| part.strip_suffix('\t').map(|text| text.to_owned() + &" ".repeat(TAB_STOP - text.chars().count() % TAB_STOP));
+    let pad = |part: &str| {
+        part.strip_suffix('\t')
+            .map(|text| text.to_owned() + &" ".repeat(TAB_STOP - text.chars().count() % TAB_STOP))
+    };
     line.split_inclusive('\t').map(|part| pad(part).unwrap_or_else(|| part.into())).collect()
 }
 
-/// Makes the emitter escape characters beyond U+FFFF, as the C library does and its Rust port does not.
+/// Makes the emitter escape characters beyond U+FFFF, as the C library does and its Rust port does
+/// not.
 ///
-/// Each is replaced by two unprintable characters that have the same length, both in UTF-8 and escaped, so the layout is the same.
+/// Each is replaced by two unprintable characters that have the same length, both in UTF-8 and
+/// escaped, so the layout is the same.
 struct AstralEscapes {
-    /// False if the document itself could be mistaken for a placeholder. The characters then stay as they are, which is valid too.
+    /// False if the document itself could be mistaken for a placeholder. The characters then stay
+    /// as they are, which is valid too.
     is_enabled: bool,
     hidden: Vec<char>,
 }
@@ -271,7 +324,9 @@ impl AstralEscapes {
             return yaml;
         }
         let mut escapes = self.hidden.into_iter().map(|c| format!(r"\U{:08X}", u32::from(c)));
-        yaml.split(Self::ESCAPED_PLACEHOLDER).map(|part| part.to_owned() + &escapes.next().unwrap_or_default()).collect()
+        yaml.split(Self::ESCAPED_PLACEHOLDER)
+            .map(|part| part.to_owned() + &escapes.next().unwrap_or_default())
+            .collect()
     }
 }
 
@@ -298,7 +353,15 @@ mod tests {
 
     #[test]
     fn text_that_would_be_read_as_another_type_is_known() {
-        for text in ["no", "1_000", "1:30", ".5", "2020-01-01", "2020-1-1 2:03:04.5 +1", "2020-01-01T02:03:04Z"] {
+        for text in [
+            "no",
+            "1_000",
+            "1:30",
+            ".5",
+            "2020-01-01",
+            "2020-1-1 2:03:04.5 +1",
+            "2020-01-01T02:03:04Z",
+        ] {
             assert!(is_other_type(text), "{text}");
         }
         for text in ["nobody", "1.2.3", "2020-1-1", "2020-01-01T02:03", "٢٠٢٠-01-01"] {

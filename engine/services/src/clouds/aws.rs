@@ -61,18 +61,25 @@ impl Client<'_> {
     /// # Errors
     /// There is no response, or the retries are used up.
     pub fn send(&self, request: Request) -> Result<Response> {
-        let request = Request { timeout: Duration::from_secs(60), agent: concat!("engine/", env!("CARGO_PKG_VERSION")).into(), ..request };
+        let request = Request {
+            timeout: Duration::from_secs(60),
+            agent: concat!("engine/", env!("CARGO_PKG_VERSION")).into(),
+            ..request
+        };
         let signed = signature::signed(request, self, signature::now());
         patience::ask(&signed, self.around, |answer| {
             answer.status.is_some_and(|status| status >= 400) && {
                 let said = String::from_utf8_lossy(&answer.body);
-                RETRYABLE_ERROR_CODES.iter().any(|code| said.contains(&format!(">{code}<")) || said.contains(&format!("{code}\"")))
+                RETRYABLE_ERROR_CODES.iter().any(|code| {
+                    said.contains(&format!(">{code}<")) || said.contains(&format!("{code}\""))
+                })
             }
         })
         .map_err(|failure| Box::new(self.with_region(*failure)))
     }
 
-    /// Builds the failure for an AWS error response, with a hint for the codes of bad credentials and missing permissions.
+    /// Builds the failure for an AWS error response, with a hint for the codes of bad credentials
+    /// and missing permissions.
     fn refused(&self, code: &str, message: &str, status: u16) -> Failure {
         let summary = format!("{} refuses in {}: {code}", self.shown(), self.region);
         let failure = Failure { status: Some(status), ..Failure::new(summary).code(code) };
@@ -107,6 +114,10 @@ impl Client<'_> {
     fn with_region(&self, failure: Failure) -> Failure {
         let unknown = failure.notes.iter().any(|note| note.contains("host name is not known"));
         let failure = failure.note(format!("the region is {}", self.region));
-        if unknown { failure.hint("check the name of the region, and the network") } else { failure }
+        if unknown {
+            failure.hint("check the name of the region, and the network")
+        } else {
+            failure
+        }
     }
 }

@@ -73,7 +73,9 @@ pub struct Account<'a> {
 /// Returns whether these fields are enough to log in.
 fn suffices(fields: &HashMap<&'static str, String>) -> bool {
     let has = |name: &str| fields.contains_key(name);
-    let proof = ["secret", "oidc_token", "oidc_token_file_path", "x509_certificate_path"].into_iter().any(has);
+    let proof = ["secret", "oidc_token", "oidc_token_file_path", "x509_certificate_path"]
+        .into_iter()
+        .any(has);
     has("client_id") && has("tenant") && proof || has("ad_user") && has("password")
 }
 
@@ -84,11 +86,27 @@ impl<'a> Account<'a> {
     /// # Errors
     /// No credentials are found, or the cloud is unknown.
     pub fn find(chosen: &Chosen, around: &'a Environment) -> Result<Account<'a>> {
-        let source = chosen.source.as_deref().or_else(|| around.get("ANSIBLE_AZURE_AUTH_SOURCE")).unwrap_or("auto");
+        let source = chosen
+            .source
+            .as_deref()
+            .or_else(|| around.get("ANSIBLE_AZURE_AUTH_SOURCE"))
+            .unwrap_or("auto");
         let of_environment = || -> HashMap<&'static str, String> {
-            FIELDS.iter().filter_map(|(name, variables)| Some((*name, around.first(variables)?.to_owned()))).collect()
+            FIELDS
+                .iter()
+                .filter_map(|(name, variables)| Some((*name, around.first(variables)?.to_owned())))
+                .collect()
         };
-        let of_file = || of_file(chosen.profile.as_deref().or_else(|| around.get("AZURE_PROFILE")).unwrap_or("default"), around);
+        let of_file = || {
+            of_file(
+                chosen
+                    .profile
+                    .as_deref()
+                    .or_else(|| around.get("AZURE_PROFILE"))
+                    .unwrap_or("default"),
+                around,
+            )
+        };
         let (mut fields, way) = match source {
             "env" => (of_environment(), AuthMethod::Fields),
             "credential_file" => (of_file(), AuthMethod::Fields),
@@ -96,10 +114,18 @@ impl<'a> Account<'a> {
             "msi" => (of_environment(), AuthMethod::Machine),
             "auto" => {
                 // An explicitly chosen profile takes precedence over the environment.
-                let from = [chosen.fields.clone(), if chosen.profile.is_none() { of_environment() } else { HashMap::new() }, of_file()];
+                let from = [
+                    chosen.fields.clone(),
+                    if chosen.profile.is_none() { of_environment() } else { HashMap::new() },
+                    of_file(),
+                ];
                 // Credentials may be split across sources, such as the secret in the environment
                 // and the rest in the file.
-                let all = from.iter().rev().flat_map(|fields| fields.iter().map(|(name, value)| (*name, value.clone()))).collect();
+                let all = from
+                    .iter()
+                    .rev()
+                    .flat_map(|fields| fields.iter().map(|(name, value)| (*name, value.clone())))
+                    .collect();
                 match from.into_iter().find(suffices) {
                     Some(fields) => (fields, AuthMethod::Fields),
                     None if suffices(&all) => (all, AuthMethod::Fields),
@@ -108,15 +134,21 @@ impl<'a> Account<'a> {
             }
             other => {
                 let failure = Failure::new(format!("`{other}` is no way to log in to Azure"));
-                return Err(Box::new(failure.hint("`auth_source` is auto, env, credential_file, cli or msi")));
+                return Err(Box::new(
+                    failure.hint("`auth_source` is auto, env, credential_file, cli or msi"),
+                ));
             }
         };
         fields.extend(chosen.fields.clone());
         if way == AuthMethod::Fields && !suffices(&fields) {
-            let failure = Failure::new("there are no credentials for Azure").note(format!("looked for them by `auth_source: {source}`"));
-            return Err(Box::new(failure.hint("set `client_id`, `secret` and `tenant`, or sign in with `az login`")));
+            let failure = Failure::new("there are no credentials for Azure")
+                .note(format!("looked for them by `auth_source: {source}`"));
+            return Err(Box::new(
+                failure.hint("set `client_id`, `secret` and `tenant`, or sign in with `az login`"),
+            ));
         }
-        let cloud = cloud(fields.get("cloud_environment").map_or("AzureCloud", String::as_str), around)?;
+        let cloud =
+            cloud(fields.get("cloud_environment").map_or("AzureCloud", String::as_str), around)?;
         Ok(Account { fields, way, cloud, around })
     }
 
@@ -134,10 +166,13 @@ impl<'a> Account<'a> {
         }
     }
 
-    /// Requests an OAuth token with the configured client assertion, client secret, or user and password.
+    /// Requests an OAuth token with the configured client assertion, client secret, or user and
+    /// password.
     fn token_from_fields(&self, resource: &str) -> Result<String> {
         let tenant = self.field("tenant").unwrap_or("organizations");
-        let login = self.field("adfs_authority_url").map_or_else(|| format!("{}/{tenant}", self.cloud.login), str::to_owned);
+        let login = self
+            .field("adfs_authority_url")
+            .map_or_else(|| format!("{}/{tenant}", self.cloud.login), str::to_owned);
         let url = format!("{}/oauth2/v2.0/token", login.trim_end_matches('/'));
         let scope = format!("{resource}/.default");
         // Default to Microsoft's own public client ID, which is allowed to use the password grant.
@@ -150,7 +185,9 @@ impl<'a> Account<'a> {
                 ("client_assertion_type", "urn:ietf:params:oauth:client-assertion-type:jwt-bearer"),
                 ("client_assertion", assertion),
             ]),
-            (None, Some(secret), None) => fields.extend([("grant_type", "client_credentials"), ("client_secret", secret)]),
+            (None, Some(secret), None) => {
+                fields.extend([("grant_type", "client_credentials"), ("client_secret", secret)])
+            }
             (None, _, user) => fields.extend([
                 ("grant_type", "password"),
                 ("username", user.unwrap_or_default()),
@@ -160,12 +197,16 @@ impl<'a> Account<'a> {
         oauth::token("Azure", &url, &fields, self.around)
     }
 
-    /// Returns the client assertion: a federated OIDC token, or a JWT signed with the certificate's key; `None` if neither is configured.
+    /// Returns the client assertion: a federated OIDC token, or a JWT signed with the certificate's
+    /// key; `None` if neither is configured.
     fn assertion(&self, client: &str, url: &str) -> Result<Option<String>> {
         let read = |path: &str| {
             let path = self.around.path(path);
-            std::fs::read_to_string(&path)
-                .map_err(|e| Box::new(Failure::new(format!("cannot read {}", path.display())).note(e.to_string())))
+            std::fs::read_to_string(&path).map_err(|e| {
+                Box::new(
+                    Failure::new(format!("cannot read {}", path.display())).note(e.to_string()),
+                )
+            })
         };
         if let Some(token) = self.field("oidc_token") {
             return Ok(Some(token.to_owned()));
@@ -176,12 +217,16 @@ impl<'a> Account<'a> {
         let Some(path) = self.field("x509_certificate_path") else { return Ok(None) };
         let pem = read(path)?;
         let certificate = oauth::block(&pem, "CERTIFICATE").ok_or_else(|| {
-            Box::new(Failure::new(format!("{path} holds no certificate")).hint("it has to follow the private key, as PEM"))
+            Box::new(
+                Failure::new(format!("{path} holds no certificate"))
+                    .hint("it has to follow the private key, as PEM"),
+            )
         })?;
         let print = digest::digest(&digest::SHA1_FOR_LEGACY_USE_ONLY, &certificate);
         // The JWT ID (`jti`) must differ for each request.
         let id = format!("{:?}", std::time::SystemTime::now());
-        let claims = json!({"iss": client, "sub": client, "aud": url, "jti": URL_SAFE_NO_PAD.encode(id)});
+        let claims =
+            json!({"iss": client, "sub": client, "aud": url, "jti": URL_SAFE_NO_PAD.encode(id)});
         oauth::statement(json!({"x5t": URL_SAFE_NO_PAD.encode(print)}), claims, &pem).map(Some)
     }
 
@@ -189,7 +234,9 @@ impl<'a> Account<'a> {
     fn token_from_cli(&self, resource: &str) -> Result<String> {
         let mut command = Command::new("az");
         command.args(["account", "get-access-token", "--output", "json", "--resource", resource]);
-        command.args(self.field("subscription_id").into_iter().flat_map(|id| ["--subscription", id])).envs(self.around.pairs());
+        command
+            .args(self.field("subscription_id").into_iter().flat_map(|id| ["--subscription", id]))
+            .envs(self.around.pairs());
         let lacking = |why: String| {
             let failure = Failure::new("there are no credentials for Azure").note(why);
             Box::new(failure.hint("sign in with `az login`, or set AZURE_CLIENT_ID, AZURE_SECRET, AZURE_TENANT and AZURE_SUBSCRIPTION_ID"))
@@ -199,21 +246,41 @@ impl<'a> Account<'a> {
             return Err(lacking(String::from_utf8_lossy(&output.stderr).trim().to_owned()));
         }
         let said: Json = serde_json::from_slice(&output.stdout).unwrap_or_default();
-        said.get("accessToken").and_then(Json::as_str).map(str::to_owned).ok_or_else(|| lacking("`az` gives no token".into()))
+        said.get("accessToken")
+            .and_then(Json::as_str)
+            .map(str::to_owned)
+            .ok_or_else(|| lacking("`az` gives no token".into()))
     }
 
     /// Obtains an access token for the machine's managed identity from its metadata service.
     fn token_from_managed_identity(&self, resource: &str) -> Result<String> {
         let own = self.around.get("IDENTITY_ENDPOINT").zip(self.around.get("IDENTITY_HEADER"));
-        let root = self.around.get("AZURE_POD_IDENTITY_AUTHORITY_HOST").unwrap_or("http://169.254.169.254").trim_end_matches('/');
+        let root = self
+            .around
+            .get("AZURE_POD_IDENTITY_AUTHORITY_HOST")
+            .unwrap_or("http://169.254.169.254")
+            .trim_end_matches('/');
         let (place, version, header) = match own {
-            Some((place, secret)) => (place.to_owned(), "2019-08-01", ("X-IDENTITY-HEADER", secret)),
-            None => (format!("{root}/metadata/identity/oauth2/token"), "2018-02-01", ("Metadata", "true")),
+            Some((place, secret)) => {
+                (place.to_owned(), "2019-08-01", ("X-IDENTITY-HEADER", secret))
+            }
+            None => (
+                format!("{root}/metadata/identity/oauth2/token"),
+                "2018-02-01",
+                ("Metadata", "true"),
+            ),
         };
-        let which = self.field("client_id").map_or_else(String::new, |id| format!("&client_id={}", encoded(id)));
+        let which = self
+            .field("client_id")
+            .map_or_else(String::new, |id| format!("&client_id={}", encoded(id)));
         let url = format!("{place}?api-version={version}&resource={}{which}", encoded(resource));
         let headers = vec![(header.0.to_owned(), header.1.to_owned())];
-        let request = Request { headers, use_proxy: false, timeout: Duration::from_secs(5), ..Request::get(&url) };
+        let request = Request {
+            headers,
+            use_proxy: false,
+            timeout: Duration::from_secs(5),
+            ..Request::get(&url)
+        };
         let lacking = |why: String| {
             let failure = Failure::new("this machine has no identity in Azure").note(why);
             Box::new(failure.hint("give it one, and `client_id` if it has several; elsewhere, use another `auth_source`"))
@@ -221,7 +288,9 @@ impl<'a> Account<'a> {
         let answer = http::ask(&request).map_err(|trouble| lacking(trouble.to_string()))?;
         let said = crate::json(&answer).unwrap_or_default();
         let text = |name: &str| said.get(name).and_then(Json::as_str).map(str::to_owned);
-        text("access_token").ok_or_else(|| lacking(text("error_description").unwrap_or_else(|| answer.reason.clone())))
+        text("access_token").ok_or_else(|| {
+            lacking(text("error_description").unwrap_or_else(|| answer.reason.clone()))
+        })
     }
 
     /// Returns an authenticated client for Azure Resource Manager.
@@ -231,7 +300,10 @@ impl<'a> Account<'a> {
     pub fn manager(&self) -> Result<Api<'a>> {
         let token = self.token(&self.cloud.manager)?;
         let validate_certs = self.field("cert_validation_mode") != Some("ignore");
-        Ok(Api { validate_certs, ..Api::new("Azure", self.cloud.manager.as_str(), self.around).bearing(&token) })
+        Ok(Api {
+            validate_certs,
+            ..Api::new("Azure", self.cloud.manager.as_str(), self.around).bearing(&token)
+        })
     }
 
     /// Returns an authenticated client for the key vault at this URL.
@@ -252,8 +324,14 @@ impl<'a> Account<'a> {
             return Ok(id.to_owned());
         }
         let all = manager.get("/subscriptions?api-version=2022-12-01")?;
-        let first = all.pointer("/value/0/subscriptionId").and_then(Json::as_str).map(str::to_owned);
-        first.ok_or_else(|| Box::new(Failure::new("this account sees no subscription of Azure").hint("name one with `subscription_id`")))
+        let first =
+            all.pointer("/value/0/subscriptionId").and_then(Json::as_str).map(str::to_owned);
+        first.ok_or_else(|| {
+            Box::new(
+                Failure::new("this account sees no subscription of Azure")
+                    .hint("name one with `subscription_id`"),
+            )
+        })
     }
 }
 
@@ -273,22 +351,40 @@ fn of_file(profile: &str, around: &Environment) -> HashMap<&'static str, String>
     found
 }
 
-/// Returns the endpoints of an Azure cloud by its name, or fetches them from its metadata if `name` is a URL.
+/// Returns the endpoints of an Azure cloud by its name, or fetches them from its metadata if `name`
+/// is a URL.
 fn cloud(name: &str, around: &Environment) -> Result<Cloud> {
     let of = |login: &str, manager: &str, vaults: &str| {
-        let login = around.get("AZURE_AUTHORITY_HOST").unwrap_or(login).trim_end_matches('/').to_owned();
+        let login =
+            around.get("AZURE_AUTHORITY_HOST").unwrap_or(login).trim_end_matches('/').to_owned();
         Ok(Cloud { login, manager: manager.into(), vaults: vaults.into() })
     };
     match name {
-        "AzureCloud" => of("https://login.microsoftonline.com", "https://management.azure.com", "vault.azure.net"),
-        "AzureChinaCloud" => of("https://login.chinacloudapi.cn", "https://management.chinacloudapi.cn", "vault.azure.cn"),
-        "AzureUSGovernment" => of("https://login.microsoftonline.us", "https://management.usgovcloudapi.net", "vault.usgovcloudapi.net"),
+        "AzureCloud" => of(
+            "https://login.microsoftonline.com",
+            "https://management.azure.com",
+            "vault.azure.net",
+        ),
+        "AzureChinaCloud" => of(
+            "https://login.chinacloudapi.cn",
+            "https://management.chinacloudapi.cn",
+            "vault.azure.cn",
+        ),
+        "AzureUSGovernment" => of(
+            "https://login.microsoftonline.us",
+            "https://management.usgovcloudapi.net",
+            "vault.usgovcloudapi.net",
+        ),
         url if url.starts_with("http") => {
             let root = url.trim_end_matches('/');
-            let said = Api::new("the cloud", root, around).get("/metadata/endpoints?api-version=2022-09-01")?;
+            let said = Api::new("the cloud", root, around)
+                .get("/metadata/endpoints?api-version=2022-09-01")?;
             let said = said.as_array().and_then(|all| all.first()).unwrap_or(&said);
-            let text = |place: &str| said.pointer(place).and_then(Json::as_str).map(|text| text.trim_end_matches('/'));
-            let login = text("/authentication/loginEndpoint").ok_or_else(|| Box::new(Failure::new(format!("{root} tells of no cloud"))))?;
+            let text = |place: &str| {
+                said.pointer(place).and_then(Json::as_str).map(|text| text.trim_end_matches('/'))
+            };
+            let login = text("/authentication/loginEndpoint")
+                .ok_or_else(|| Box::new(Failure::new(format!("{root} tells of no cloud"))))?;
             of(
                 login,
                 text("/resourceManager").unwrap_or(root),
@@ -309,28 +405,66 @@ mod tests {
 
     #[test]
     fn credentials_come_from_options_variables_and_the_machine() {
-        let (url, asked) = serve(|target, body| match target.split('?').next().unwrap_or_default() {
-            "/metadata/identity/oauth2/token" => (200, r#"{"access_token": "of the machine"}"#.into()),
-            "/t/oauth2/v2.0/token" if body.contains("client_secret=s") => (200, r#"{"access_token": "of the client"}"#.into()),
-            _ => (401, r#"{"error": "invalid_client", "error_description": "AADSTS7000215"}"#.into()),
-        });
-        let mut around =
-            Environment::of([("AZURE_POD_IDENTITY_AUTHORITY_HOST", url.as_str()), ("AZURE_AUTHORITY_HOST", &url), ("HOME", "/nowhere")]);
+        let (url, asked) =
+            serve(|target, body| match target.split('?').next().unwrap_or_default() {
+                "/metadata/identity/oauth2/token" => {
+                    (200, r#"{"access_token": "of the machine"}"#.into())
+                }
+                "/t/oauth2/v2.0/token" if body.contains("client_secret=s") => {
+                    (200, r#"{"access_token": "of the client"}"#.into())
+                }
+                _ => (
+                    401,
+                    r#"{"error": "invalid_client", "error_description": "AADSTS7000215"}"#.into(),
+                ),
+            });
+        let mut around = Environment::of([
+            ("AZURE_POD_IDENTITY_AUTHORITY_HOST", url.as_str()),
+            ("AZURE_AUTHORITY_HOST", &url),
+            ("HOME", "/nowhere"),
+        ]);
         let machine = Chosen { source: Some("msi".into()), ..Chosen::default() };
-        assert_eq!(Account::find(&machine, &around).unwrap().token("r").as_deref(), Ok("of the machine"));
+        assert_eq!(
+            Account::find(&machine, &around).unwrap().token("r").as_deref(),
+            Ok("of the machine")
+        );
         let client = |secret: &str| {
-            let fields = HashMap::from([("client_id", "c".to_owned()), ("tenant", "t".into()), ("secret", secret.into())]);
+            let fields = HashMap::from([
+                ("client_id", "c".to_owned()),
+                ("tenant", "t".into()),
+                ("secret", secret.into()),
+            ]);
             Chosen { fields, ..Chosen::default() }
         };
-        assert_eq!(Account::find(&client("s"), &around).unwrap().token("r").as_deref(), Ok("of the client"));
-        assert!(asked.lock().unwrap().iter().any(|asked| asked.contains("scope=r%2F.default&grant_type=client_credentials")));
+        assert_eq!(
+            Account::find(&client("s"), &around).unwrap().token("r").as_deref(),
+            Ok("of the client")
+        );
+        assert!(
+            asked
+                .lock()
+                .unwrap()
+                .iter()
+                .any(|asked| asked.contains("scope=r%2F.default&grant_type=client_credentials"))
+        );
         let refused = Account::find(&client("x"), &around).unwrap().token("r").unwrap_err();
-        assert_eq!((refused.summary.as_str(), refused.notes[0].as_str()), ("Azure gives no token: invalid_client", "AADSTS7000215"));
+        assert_eq!(
+            (refused.summary.as_str(), refused.notes[0].as_str()),
+            ("Azure gives no token: invalid_client", "AADSTS7000215")
+        );
         let of_environment = Chosen { source: Some("env".into()), ..Chosen::default() };
-        assert_eq!(Account::find(&of_environment, &around).err().unwrap().summary, "there are no credentials for Azure");
-        for (name, value) in [("AZURE_CLIENT_ID", "c"), ("AZURE_SECRET", "s"), ("AZURE_TENANT", "t")] {
+        assert_eq!(
+            Account::find(&of_environment, &around).err().unwrap().summary,
+            "there are no credentials for Azure"
+        );
+        for (name, value) in
+            [("AZURE_CLIENT_ID", "c"), ("AZURE_SECRET", "s"), ("AZURE_TENANT", "t")]
+        {
             around.set(name, value);
         }
-        assert_eq!(Account::find(&of_environment, &around).unwrap().token("r").as_deref(), Ok("of the client"));
+        assert_eq!(
+            Account::find(&of_environment, &around).unwrap().token("r").as_deref(),
+            Ok("of the client")
+        );
     }
 }

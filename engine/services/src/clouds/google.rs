@@ -37,9 +37,16 @@ pub struct Chosen {
 ///
 /// # Errors
 /// The credentials are missing or rejected.
-pub fn api<'a>(title: &'static str, name: &str, usual: &str, chosen: &Chosen, around: &'a Environment) -> Result<Api<'a>> {
+pub fn api<'a>(
+    title: &'static str,
+    name: &str,
+    usual: &str,
+    chosen: &Chosen,
+    around: &'a Environment,
+) -> Result<Api<'a>> {
     let other = around.get(&format!("CLOUDSDK_API_ENDPOINT_OVERRIDES_{}", name.to_uppercase()));
-    Ok(Api::new(title, other.unwrap_or(usual).trim_end_matches('/'), around).bearing(&token(chosen, around)?))
+    Ok(Api::new(title, other.unwrap_or(usual).trim_end_matches('/'), around)
+        .bearing(&token(chosen, around)?))
 }
 
 /// Obtains an access token as selected by `auth_kind`, by default from the application default
@@ -48,27 +55,44 @@ pub fn api<'a>(title: &'static str, name: &str, usual: &str, chosen: &Chosen, ar
 /// # Errors
 /// Same as [`api`].
 pub fn token(chosen: &Chosen, around: &Environment) -> Result<String> {
-    let lacking = |what: &str, hint: &str| Box::new(Failure::new(format!("there is no {what} for Google Cloud")).hint(hint));
+    let lacking = |what: &str, hint: &str| {
+        Box::new(Failure::new(format!("there is no {what} for Google Cloud")).hint(hint))
+    };
     match chosen.kind.as_deref().unwrap_or("application") {
-        "accesstoken" => chosen.token.clone().ok_or_else(|| lacking("token", "set `access_token`, or GCP_ACCESS_TOKEN")),
+        "accesstoken" => chosen
+            .token
+            .clone()
+            .ok_or_else(|| lacking("token", "set `access_token`, or GCP_ACCESS_TOKEN")),
         "serviceaccount" => match (&chosen.contents, &chosen.file) {
-            (Some(contents), _) => token_from_json(contents, "`service_account_contents`", chosen, around),
+            (Some(contents), _) => {
+                token_from_json(contents, "`service_account_contents`", chosen, around)
+            }
             (None, Some(file)) => token_from_file(file, chosen, around),
-            (None, None) => Err(lacking("service account", "name its file with `service_account_file`, or GCP_SERVICE_ACCOUNT_FILE")),
+            (None, None) => Err(lacking(
+                "service account",
+                "name its file with `service_account_file`, or GCP_SERVICE_ACCOUNT_FILE",
+            )),
         },
         "machineaccount" => token_from_metadata_server(chosen, around)?.ok_or_else(|| {
-            lacking("account of this machine", "this works on machines of Google Cloud alone; elsewhere, use a service account")
+            lacking(
+                "account of this machine",
+                "this works on machines of Google Cloud alone; elsewhere, use a service account",
+            )
         }),
         "application" => token_from_default_credentials(chosen, around),
         other => {
             let failure = Failure::new(format!("`{other}` is no way to log in to Google Cloud"));
-            Err(Box::new(failure.hint("`auth_kind` is application, serviceaccount, machineaccount or accesstoken")))
+            Err(Box::new(
+                failure.hint(
+                    "`auth_kind` is application, serviceaccount, machineaccount or accesstoken",
+                ),
+            ))
         }
     }
 }
 
-/// Obtains an access token from the application default credentials: `GOOGLE_APPLICATION_CREDENTIALS`, gcloud's file, then the metadata
-/// server.
+/// Obtains an access token from the application default credentials:
+/// `GOOGLE_APPLICATION_CREDENTIALS`, gcloud's file, then the metadata server.
 fn token_from_default_credentials(chosen: &Chosen, around: &Environment) -> Result<String> {
     if let Some(file) = around.get("GOOGLE_APPLICATION_CREDENTIALS") {
         return token_from_file(file, chosen, around);
@@ -78,37 +102,68 @@ fn token_from_default_credentials(chosen: &Chosen, around: &Environment) -> Resu
     if around.path(&usual).exists() {
         return token_from_file(&usual, chosen, around);
     }
-    let found = if around.flag("NO_GCE_CHECK") { None } else { token_from_metadata_server(chosen, around)? };
+    let found = if around.flag("NO_GCE_CHECK") {
+        None
+    } else {
+        token_from_metadata_server(chosen, around)?
+    };
     found.ok_or_else(|| {
         let failure = Failure::new("there are no credentials for Google Cloud");
-        Box::new(failure.hint("run `gcloud auth application-default login`, or set GOOGLE_APPLICATION_CREDENTIALS"))
+        Box::new(failure.hint(
+            "run `gcloud auth application-default login`, or set GOOGLE_APPLICATION_CREDENTIALS",
+        ))
     })
 }
 
 /// Obtains an access token with the JSON credentials in a file.
 fn token_from_file(file: &str, chosen: &Chosen, around: &Environment) -> Result<String> {
     let path = around.path(file);
-    let text = std::fs::read_to_string(&path)
-        .map_err(|e| Box::new(Failure::new(format!("cannot read the credentials {}", path.display())).note(e.to_string())))?;
+    let text = std::fs::read_to_string(&path).map_err(|e| {
+        Box::new(
+            Failure::new(format!("cannot read the credentials {}", path.display()))
+                .note(e.to_string()),
+        )
+    })?;
     token_from_json(&text, &path.display().to_string(), chosen, around)
 }
 
-/// Obtains an access token with the JSON credentials of a service account or an authorised user; `place` names their source in errors.
-fn token_from_json(text: &str, place: &str, chosen: &Chosen, around: &Environment) -> Result<String> {
-    let known: Json =
-        serde_json::from_str(text).map_err(|e| Box::new(Failure::new(format!("{place} holds no credentials")).note(e.to_string())))?;
+/// Obtains an access token with the JSON credentials of a service account or an authorised user;
+/// `place` names their source in errors.
+fn token_from_json(
+    text: &str,
+    place: &str,
+    chosen: &Chosen,
+    around: &Environment,
+) -> Result<String> {
+    let known: Json = serde_json::from_str(text).map_err(|e| {
+        Box::new(Failure::new(format!("{place} holds no credentials")).note(e.to_string()))
+    })?;
     let field = |name: &str| {
         let value = known.get(name).and_then(Json::as_str);
-        value.ok_or_else(|| Box::new(Failure::new(format!("the credentials in {place} lack `{name}`"))))
+        value.ok_or_else(|| {
+            Box::new(Failure::new(format!("the credentials in {place} lack `{name}`")))
+        })
     };
     let url = known.get("token_uri").and_then(Json::as_str).unwrap_or(DEFAULT_TOKEN_URL);
     match field("type")? {
         "service_account" => {
-            let scopes =
-                if chosen.scopes.is_empty() { "https://www.googleapis.com/auth/cloud-platform".into() } else { chosen.scopes.join(" ") };
+            let scopes = if chosen.scopes.is_empty() {
+                "https://www.googleapis.com/auth/cloud-platform".into()
+            } else {
+                chosen.scopes.join(" ")
+            };
             let claims = json!({"iss": field("client_email")?, "scope": scopes, "aud": url});
-            let statement = oauth::statement(json!({"kid": known.get("private_key_id")}), claims, field("private_key")?)?;
-            oauth::token("Google", url, &[("grant_type", oauth::BY_STATEMENT), ("assertion", &statement)], around)
+            let statement = oauth::statement(
+                json!({"kid": known.get("private_key_id")}),
+                claims,
+                field("private_key")?,
+            )?;
+            oauth::token(
+                "Google",
+                url,
+                &[("grant_type", oauth::BY_STATEMENT), ("assertion", &statement)],
+                around,
+            )
         }
         "authorized_user" => {
             let fields = [
@@ -120,29 +175,46 @@ fn token_from_json(text: &str, place: &str, chosen: &Chosen, around: &Environmen
             oauth::token("Google", url, &fields, around)
         }
         other => {
-            let failure = Failure::new(format!("credentials of the kind `{other}` are not supported, as in {place}"));
+            let failure = Failure::new(format!(
+                "credentials of the kind `{other}` are not supported, as in {place}"
+            ));
             Err(Box::new(failure.hint("set `auth_kind: accesstoken`, and GCP_ACCESS_TOKEN=$(gcloud auth print-access-token)")))
         }
     }
 }
 
-/// Obtains an access token for the machine's service account from the metadata server; `None` outside Google Cloud.
+/// Obtains an access token for the machine's service account from the metadata server; `None`
+/// outside Google Cloud.
 fn token_from_metadata_server(chosen: &Chosen, around: &Environment) -> Result<Option<String>> {
-    let place = around.first(&["GCE_METADATA_HOST", "GCE_METADATA_ROOT"]).unwrap_or("metadata.google.internal");
+    let place = around
+        .first(&["GCE_METADATA_HOST", "GCE_METADATA_ROOT"])
+        .unwrap_or("metadata.google.internal");
     let account = chosen.email.as_deref().unwrap_or("default");
-    let mut url = format!("http://{place}/computeMetadata/v1/instance/service-accounts/{}/token", encoded(account));
+    let mut url = format!(
+        "http://{place}/computeMetadata/v1/instance/service-accounts/{}/token",
+        encoded(account)
+    );
     if !chosen.scopes.is_empty() {
         url += &format!("?scopes={}", encoded(&chosen.scopes.join(",")));
     }
     let headers = vec![("Metadata-Flavor".to_owned(), "Google".to_owned())];
     // Fail fast outside Google Cloud, where there is no metadata server.
-    let request = Request { headers, use_proxy: false, timeout: Duration::from_secs(3), ..Request::get(&url) };
+    let request = Request {
+        headers,
+        use_proxy: false,
+        timeout: Duration::from_secs(3),
+        ..Request::get(&url)
+    };
     let Ok(answer) = http::ask(&request) else { return Ok(None) };
     match answer.status {
-        Some(200) => Ok(crate::json(&answer)?.get("access_token").and_then(Json::as_str).map(str::to_owned)),
+        Some(200) => {
+            Ok(crate::json(&answer)?.get("access_token").and_then(Json::as_str).map(str::to_owned))
+        }
         Some(404) => {
             let failure = Failure::new(format!("this machine has no account `{account}`"));
-            Err(Box::new(failure.hint("give it a service account, or name another one with `service_account_email`")))
+            Err(Box::new(failure.hint(
+                "give it a service account, or name another one with `service_account_email`",
+            )))
         }
         _ => Ok(None),
     }
@@ -158,24 +230,39 @@ mod tests {
         let folder = std::env::temp_dir().join(format!("engine-google-{}", std::process::id()));
         std::fs::create_dir_all(folder.join(".config/gcloud")).unwrap();
         let (url, asked) = serve(|target, _| match target {
-            path if path.ends_with("/default/token?scopes=a") => (200, r#"{"access_token": "of the machine"}"#.into()),
+            path if path.ends_with("/default/token?scopes=a") => {
+                (200, r#"{"access_token": "of the machine"}"#.into())
+            }
             "/token" => (200, r#"{"access_token": "of the user"}"#.into()),
             _ => (400, r#"{"error": "invalid_grant", "error_description": "Bad Request"}"#.into()),
         });
         let home = folder.display().to_string();
-        let mut around = Environment::of([("HOME", home.as_str()), ("GCE_METADATA_HOST", url.trim_start_matches("http://"))]);
+        let mut around = Environment::of([
+            ("HOME", home.as_str()),
+            ("GCE_METADATA_HOST", url.trim_start_matches("http://")),
+        ]);
         let chosen = Chosen { scopes: vec!["a".into()], ..Chosen::default() };
         assert_eq!(token(&chosen, &around).as_deref(), Ok("of the machine"));
         around.set("NO_GCE_CHECK", "true");
-        assert_eq!(token(&chosen, &around).unwrap_err().summary, "there are no credentials for Google Cloud");
+        assert_eq!(
+            token(&chosen, &around).unwrap_err().summary,
+            "there are no credentials for Google Cloud"
+        );
         let user = |path: &str| {
             let text = json!({"type": "authorized_user", "client_id": "c", "client_secret": "s", "refresh_token": "r&", "token_uri": format!("{url}{path}")});
-            std::fs::write(folder.join(".config/gcloud/application_default_credentials.json"), text.to_string()).unwrap();
+            std::fs::write(
+                folder.join(".config/gcloud/application_default_credentials.json"),
+                text.to_string(),
+            )
+            .unwrap();
             token(&chosen, &around)
         };
         assert_eq!(user("/token").as_deref(), Ok("of the user"));
         assert!(
-            asked.lock().unwrap().contains(&"/token grant_type=refresh_token&client_id=c&client_secret=s&refresh_token=r%26".to_owned())
+            asked.lock().unwrap().contains(
+                &"/token grant_type=refresh_token&client_id=c&client_secret=s&refresh_token=r%26"
+                    .to_owned()
+            )
         );
         assert_eq!(user("/gone").unwrap_err().summary, "Google gives no token: invalid_grant");
         std::fs::remove_dir_all(folder).unwrap();

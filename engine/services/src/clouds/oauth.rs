@@ -13,8 +13,14 @@ use std::time::{SystemTime, UNIX_EPOCH};
 pub(crate) const BY_STATEMENT: &str = "urn:ietf:params:oauth:grant-type:jwt-bearer";
 
 /// Posts the form fields of an OAuth grant to a token endpoint and returns the access token.
-pub(crate) fn token(service: &str, url: &str, fields: &[(&str, &str)], around: &Environment) -> Result<String> {
-    let body: Vec<String> = fields.iter().map(|(name, value)| format!("{name}={}", encoded(value))).collect();
+pub(crate) fn token(
+    service: &str,
+    url: &str,
+    fields: &[(&str, &str)],
+    around: &Environment,
+) -> Result<String> {
+    let body: Vec<String> =
+        fields.iter().map(|(name, value)| format!("{name}={}", encoded(value))).collect();
     let request = Request {
         method: "POST".into(),
         headers: vec![("Content-Type".into(), "application/x-www-form-urlencoded".into())],
@@ -27,31 +33,53 @@ pub(crate) fn token(service: &str, url: &str, fields: &[(&str, &str)], around: &
         return Ok(token.to_owned());
     }
     let text = |name: &str| said.get(name).and_then(Json::as_str);
-    let why = text("error").map_or_else(|| format!("{} {}", answer.status.unwrap_or_default(), answer.reason), str::to_owned);
-    let failure = Failure { status: answer.status, ..Failure::new(format!("{service} gives no token: {why}")) };
+    let why = text("error").map_or_else(
+        || format!("{} {}", answer.status.unwrap_or_default(), answer.reason),
+        str::to_owned,
+    );
+    let failure = Failure {
+        status: answer.status,
+        ..Failure::new(format!("{service} gives no token: {why}"))
+    };
     let failure = text("error_description").into_iter().fold(failure, Failure::note);
-    Err(Box::new(failure.note(format!("asked {url}")).hint("check who asks, and this machine's clock")))
+    Err(Box::new(
+        failure.note(format!("asked {url}")).hint("check who asks, and this machine's clock"),
+    ))
 }
 
 /// Decodes the first PEM block whose label ends with `title`.
 pub(crate) fn block(pem: &str, title: &str) -> Option<Vec<u8>> {
-    let mut lines =
-        pem.lines().skip_while(|line| !(line.starts_with("-----BEGIN ") && line.trim_end().ends_with(&format!("{title}-----"))));
+    let mut lines = pem.lines().skip_while(|line| {
+        !(line.starts_with("-----BEGIN ") && line.trim_end().ends_with(&format!("{title}-----")))
+    });
     lines.next()?;
-    STANDARD.decode(lines.take_while(|line| !line.starts_with("-----END")).flat_map(|line| line.trim().chars()).collect::<String>()).ok()
+    STANDARD
+        .decode(
+            lines
+                .take_while(|line| !line.starts_with("-----END"))
+                .flat_map(|line| line.trim().chars())
+                .collect::<String>(),
+        )
+        .ok()
 }
 
-/// Builds a JWT (RFC 7519) that is valid for an hour, signed by RS256 with the private key in `pem`.
+/// Builds a JWT (RFC 7519) that is valid for an hour, signed by RS256 with the private key in
+/// `pem`.
 pub(crate) fn statement(mut header: Json, mut claims: Json, pem: &str) -> Result<String> {
     let unusable = |why: String| Box::new(Failure::new("the private key cannot be used").note(why));
-    let key = block(pem, "PRIVATE KEY").ok_or_else(|| unusable("it has to be a PEM file with an RSA key that has no password".into()))?;
-    let key = RsaKeyPair::from_pkcs8(&key).or_else(|_| RsaKeyPair::from_der(&key)).map_err(|e| unusable(e.to_string()))?;
+    let key = block(pem, "PRIVATE KEY").ok_or_else(|| {
+        unusable("it has to be a PEM file with an RSA key that has no password".into())
+    })?;
+    let key = RsaKeyPair::from_pkcs8(&key)
+        .or_else(|_| RsaKeyPair::from_der(&key))
+        .map_err(|e| unusable(e.to_string()))?;
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
     (header["alg"], header["typ"]) = (json!("RS256"), json!("JWT"));
     (claims["iat"], claims["exp"]) = (json!(now), json!(now + 3600));
     let part = |json: &Json| URL_SAFE_NO_PAD.encode(json.to_string());
     let text = format!("{}.{}", part(&header), part(&claims));
     let mut signature = vec![0; key.public().modulus_len()];
-    key.sign(&RSA_PKCS1_SHA256, &SystemRandom::new(), text.as_bytes(), &mut signature).map_err(|_| unusable("it signs nothing".into()))?;
+    key.sign(&RSA_PKCS1_SHA256, &SystemRandom::new(), text.as_bytes(), &mut signature)
+        .map_err(|_| unusable("it signs nothing".into()))?;
     Ok(format!("{text}.{}", URL_SAFE_NO_PAD.encode(signature)))
 }

@@ -23,13 +23,14 @@ fn text<'j>(json: &'j Json, name: &str) -> Option<&'j str> {
     json.get(name).and_then(Json::as_str).filter(|text| !text.is_empty())
 }
 
-/// Builds Keystone's reference to a user or project (`kind`): by id, or by name and domain. `of_domain` lists the prefixes of the domain
-/// settings to try.
+/// Builds Keystone's reference to a user or project (`kind`): by id, or by name and domain.
+/// `of_domain` lists the prefixes of the domain settings to try.
 fn keystone_reference(auth: &Json, kind: &str, of_domain: &[&str]) -> Option<Json> {
     if let Some(id) = text(auth, &format!("{kind}_id")) {
         return Some(json!({"id": id}));
     }
-    let name = text(auth, &format!("{kind}_name")).or_else(|| text(auth, if kind == "user" { "username" } else { "tenant_name" }))?;
+    let name = text(auth, &format!("{kind}_name"))
+        .or_else(|| text(auth, if kind == "user" { "username" } else { "tenant_name" }))?;
     let domain = of_domain.iter().find_map(|prefix| {
         let id = text(auth, &format!("{prefix}domain_id")).map(|id| json!({"id": id}));
         id.or_else(|| text(auth, &format!("{prefix}domain_name")).map(|name| json!({"name": name})))
@@ -39,15 +40,19 @@ fn keystone_reference(auth: &Json, kind: &str, of_domain: &[&str]) -> Option<Jso
 
 /// Builds the body of a Keystone v3 token request from a cloud's `auth` settings.
 fn token_request_body(auth: &Json) -> Result<Json> {
-    let lacking = |what: &str| Box::new(Failure::new(format!("the login of this cloud lacks {what}")));
+    let lacking =
+        |what: &str| Box::new(Failure::new(format!("the login of this cloud lacks {what}")));
     let user = || {
         let own = text(auth, "user_id").map(|id| json!({"id": id}));
-        own.or_else(|| keystone_reference(auth, "user", &["user_", ""])).ok_or_else(|| lacking("a `username`"))
+        own.or_else(|| keystone_reference(auth, "user", &["user_", ""]))
+            .ok_or_else(|| lacking("a `username`"))
     };
     let (method, proof) = if let Some(secret) = text(auth, "application_credential_secret") {
         let proof = match text(auth, "application_credential_id") {
             Some(id) => json!({"id": id, "secret": secret}),
-            None => json!({"name": text(auth, "application_credential_name"), "secret": secret, "user": user()?}),
+            None => {
+                json!({"name": text(auth, "application_credential_name"), "secret": secret, "user": user()?})
+            }
         };
         ("application_credential", proof)
     } else if let Some(token) = text(auth, "token") {
@@ -59,7 +64,8 @@ fn token_request_body(auth: &Json) -> Result<Json> {
     };
     let mut body = json!({"identity": {"methods": [method]}});
     body["identity"][method] = proof;
-    let project = text(auth, "project_id").or_else(|| text(auth, "tenant_id")).map(|id| json!({"id": id}));
+    let project =
+        text(auth, "project_id").or_else(|| text(auth, "tenant_id")).map(|id| json!({"id": id}));
     let project = project.or_else(|| keystone_reference(auth, "project", &["project_", ""]));
     // Application credentials are already scoped to the project they were created in.
     if method != "application_credential" {
@@ -79,23 +85,55 @@ impl<'a> Session<'a> {
     ///
     /// # Errors
     /// The entry is incomplete, the cloud is unreachable, or the login is rejected.
-    pub fn open(name: &str, cloud: &Json, region: Option<&str>, around: &'a Environment) -> Result<Session<'a>> {
+    pub fn open(
+        name: &str,
+        cloud: &Json,
+        region: Option<&str>,
+        around: &'a Environment,
+    ) -> Result<Session<'a>> {
         let auth = cloud.get("auth").cloned().unwrap_or_else(|| Json::Object(Map::new()));
-        let url = text(&auth, "auth_url").ok_or_else(|| Box::new(Failure::new(format!("the cloud `{name}` has no `auth_url`"))))?;
+        let url = text(&auth, "auth_url").ok_or_else(|| {
+            Box::new(Failure::new(format!("the cloud `{name}` has no `auth_url`")))
+        })?;
         let url = url.trim_end_matches('/');
-        let root = if url.ends_with("/v3") { url.to_owned() } else { format!("{}/v3", url.trim_end_matches("/v2.0")) };
+        let root = if url.ends_with("/v3") {
+            url.to_owned()
+        } else {
+            format!("{}/v3", url.trim_end_matches("/v2.0"))
+        };
         let validate_certs = cloud.get("verify").and_then(Json::as_bool).unwrap_or(true);
         let ca_path = text(cloud, "cacert").map(|path| around.path(path));
-        let api = Api { validate_certs, ca_path: ca_path.clone(), ..Api::new("OpenStack", root, around) };
-        let answer = api.ask("POST", "/auth/tokens", Some(("application/json", token_request_body(&auth)?.to_string())));
+        let api =
+            Api { validate_certs, ca_path: ca_path.clone(), ..Api::new("OpenStack", root, around) };
+        let answer = api.ask(
+            "POST",
+            "/auth/tokens",
+            Some(("application/json", token_request_body(&auth)?.to_string())),
+        );
         let answer = answer.map_err(|failure| match failure.status {
-            Some(401) => Box::new(failure.note(format!("the cloud is `{name}`")).hint("check what `clouds.yaml` says of it")),
+            Some(401) => Box::new(
+                failure
+                    .note(format!("the cloud is `{name}`"))
+                    .hint("check what `clouds.yaml` says of it"),
+            ),
             _ => failure,
         })?;
-        let token = answer.header("x-subject-token").ok_or_else(|| Box::new(Failure::new(format!("the cloud `{name}` gives no token"))))?;
-        let catalog = crate::json(&answer)?.pointer_mut("/token/catalog").map(Json::take).unwrap_or_default();
-        let interface = text(cloud, "interface").unwrap_or("public").trim_end_matches("URL").to_owned();
-        Ok(Session { token, catalog, region: region.map(str::to_owned), interface, validate_certs, ca_path, around })
+        let token = answer
+            .header("x-subject-token")
+            .ok_or_else(|| Box::new(Failure::new(format!("the cloud `{name}` gives no token"))))?;
+        let catalog =
+            crate::json(&answer)?.pointer_mut("/token/catalog").map(Json::take).unwrap_or_default();
+        let interface =
+            text(cloud, "interface").unwrap_or("public").trim_end_matches("URL").to_owned();
+        Ok(Session {
+            token,
+            catalog,
+            region: region.map(str::to_owned),
+            interface,
+            validate_certs,
+            ca_path,
+            around,
+        })
     }
 
     /// Returns an authenticated client for the catalogue's service of one of the types `kinds`, in
@@ -105,19 +143,37 @@ impl<'a> Session<'a> {
     /// The cloud has no such service in this region.
     pub fn service(&self, title: &'static str, kinds: &[&str]) -> Result<Api<'a>> {
         let services = self.catalog.as_array().into_iter().flatten();
-        let endpoints = services.filter(|one| text(one, "type").is_some_and(|kind| kinds.contains(&kind)));
+        let endpoints =
+            services.filter(|one| text(one, "type").is_some_and(|kind| kinds.contains(&kind)));
         let fits = |one: &&Json| {
-            let here = self.region.as_deref().is_none_or(|region| text(one, "region_id").or_else(|| text(one, "region")) == Some(region));
+            let here = self.region.as_deref().is_none_or(|region| {
+                text(one, "region_id").or_else(|| text(one, "region")) == Some(region)
+            });
             here && text(one, "interface") == Some(self.interface.as_str())
         };
-        let found = endpoints.filter_map(|one| one.get("endpoints")?.as_array()).flatten().find(fits).and_then(|one| text(one, "url"));
+        let found = endpoints
+            .filter_map(|one| one.get("endpoints")?.as_array())
+            .flatten()
+            .find(fits)
+            .and_then(|one| text(one, "url"));
         let found = found.ok_or_else(|| {
-            let place = self.region.as_deref().map_or_else(String::new, |region| format!(" in the region `{region}`"));
-            Box::new(Failure::new(format!("the cloud has no service `{}`{place}", kinds.first().copied().unwrap_or_default())))
+            let place = self
+                .region
+                .as_deref()
+                .map_or_else(String::new, |region| format!(" in the region `{region}`"));
+            Box::new(Failure::new(format!(
+                "the cloud has no service `{}`{place}",
+                kinds.first().copied().unwrap_or_default()
+            )))
         })?;
         let headers = vec![("X-Auth-Token".to_owned(), self.token.clone())];
         let ca_path = self.ca_path.clone();
-        Ok(Api { headers, validate_certs: self.validate_certs, ca_path, ..Api::new(title, found, self.around) })
+        Ok(Api {
+            headers,
+            validate_certs: self.validate_certs,
+            ca_path,
+            ..Api::new(title, found, self.around)
+        })
     }
 }
 
@@ -128,13 +184,25 @@ mod tests {
     #[test]
     fn logins_of_all_kinds() {
         let said = |auth: Json| token_request_body(&auth).unwrap()["auth"].take();
-        let password =
-            said(json!({"username": "u", "password": "p", "project_name": "q", "user_domain_name": "D", "project_domain_id": "e"}));
-        assert_eq!(password["identity"]["password"]["user"], json!({"name": "u", "domain": {"name": "D"}, "password": "p"}));
+        let password = said(
+            json!({"username": "u", "password": "p", "project_name": "q", "user_domain_name": "D", "project_domain_id": "e"}),
+        );
+        assert_eq!(
+            password["identity"]["password"]["user"],
+            json!({"name": "u", "domain": {"name": "D"}, "password": "p"})
+        );
         assert_eq!(password["scope"], json!({"project": {"name": "q", "domain": {"id": "e"}}}));
-        let application = said(json!({"application_credential_id": "i", "application_credential_secret": "s", "project_id": "x"}));
-        assert_eq!(application["identity"]["application_credential"], json!({"id": "i", "secret": "s"}));
+        let application = said(
+            json!({"application_credential_id": "i", "application_credential_secret": "s", "project_id": "x"}),
+        );
+        assert_eq!(
+            application["identity"]["application_credential"],
+            json!({"id": "i", "secret": "s"})
+        );
         assert!(application.get("scope").is_none());
-        assert_eq!(token_request_body(&json!({"username": "u"})).unwrap_err().summary, "the login of this cloud lacks a `password`");
+        assert_eq!(
+            token_request_body(&json!({"username": "u"})).unwrap_err().summary,
+            "the login of this cloud lacks a `password`"
+        );
     }
 }

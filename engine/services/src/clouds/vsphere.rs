@@ -58,7 +58,11 @@ pub struct Session<'a> {
 impl ManagedObject {
     /// Formats the reference as an XML element of this name.
     fn written(&self, element: &str) -> String {
-        format!("<{element} type=\"{}\">{}</{element}>", escape_xml(&self.kind), escape_xml(&self.id))
+        format!(
+            "<{element} type=\"{}\">{}</{element}>",
+            escape_xml(&self.kind),
+            escape_xml(&self.id)
+        )
     }
 }
 
@@ -68,11 +72,20 @@ fn escape_xml(text: &str) -> String {
 
 /// Parses an XML element as a managed object reference.
 fn parse_reference(answer: &Answer, of: Id) -> ManagedObject {
-    ManagedObject { kind: answer.attribute(of, "type").unwrap_or_default().to_owned(), id: answer.content(of) }
+    ManagedObject {
+        kind: answer.attribute(of, "type").unwrap_or_default().to_owned(),
+        id: answer.content(of),
+    }
 }
 
-/// Calls a SOAP method on a managed object, with `arguments` as XML. Returns the parsed response and the cookie that it sets, if any.
-fn call(api: &Api<'_>, method: &str, on: &ManagedObject, arguments: &str) -> Result<(Answer, Option<String>)> {
+/// Calls a SOAP method on a managed object, with `arguments` as XML. Returns the parsed response
+/// and the cookie that it sets, if any.
+fn call(
+    api: &Api<'_>,
+    method: &str,
+    on: &ManagedObject,
+    arguments: &str,
+) -> Result<(Answer, Option<String>)> {
     let this = on.written("_this");
     let body = format!(
         "<?xml version=\"1.0\" encoding=\"UTF-8\"?><e:Envelope xmlns:e=\"http://schemas.xmlsoap.org/soap/envelope/\" \
@@ -80,9 +93,12 @@ fn call(api: &Api<'_>, method: &str, on: &ManagedObject, arguments: &str) -> Res
          </e:Envelope>"
     );
     let answer = api.ask("POST", "/sdk", Some(("text/xml; charset=utf-8", body)))?;
-    let cookie = answer.header("set-cookie").and_then(|cookie| cookie.split(';').next().map(str::to_owned));
+    let cookie =
+        answer.header("set-cookie").and_then(|cookie| cookie.split(';').next().map(str::to_owned));
     let read = Answer::read(&answer.body);
-    let xml = read.map_err(|why| Box::new(Failure::new(format!("{} answers {method} with no XML", api.name)).note(why)))?;
+    let xml = read.map_err(|why| {
+        Box::new(Failure::new(format!("{} answers {method} with no XML", api.name)).note(why))
+    })?;
     Ok((xml, cookie))
 }
 
@@ -99,10 +115,19 @@ impl<'a> Session<'a> {
         let start = ManagedObject { kind: "ServiceInstance".into(), id: "ServiceInstance".into() };
         let (answer, _) = call(&api, "RetrieveServiceContent", &start, "")?;
         let place = answer.at(&["Body", "RetrieveServiceContentResponse", "returnval"]);
-        let place = place.ok_or_else(|| Box::new(Failure::new(format!("{} is no vCenter and no ESXi host", api.root))))?;
-        let content = answer.children(place).map(|(name, id)| (name.to_owned(), parse_reference(&answer, id))).collect();
+        let place = place.ok_or_else(|| {
+            Box::new(Failure::new(format!("{} is no vCenter and no ESXi host", api.root)))
+        })?;
+        let content = answer
+            .children(place)
+            .map(|(name, id)| (name.to_owned(), parse_reference(&answer, id)))
+            .collect();
         let mut session = Session { api, content };
-        let who = format!("<userName>{}</userName><password>{}</password>", escape_xml(user), escape_xml(password));
+        let who = format!(
+            "<userName>{}</userName><password>{}</password>",
+            escape_xml(user),
+            escape_xml(password)
+        );
         let (_, cookie) =
             call(&session.api, "Login", session.manager("sessionManager")?, &who).map_err(|failure| match failure.status {
                 Some(500) => {
@@ -119,7 +144,9 @@ impl<'a> Session<'a> {
 
     /// Returns an entry of the service content, such as `sessionManager`; fails if there is none.
     fn manager(&self, name: &str) -> Result<&ManagedObject> {
-        self.content.get(name).ok_or_else(|| Box::new(Failure::new(format!("{} has no `{name}`", self.api.name))))
+        self.content
+            .get(name)
+            .ok_or_else(|| Box::new(Failure::new(format!("{} has no `{name}`", self.api.name))))
     }
 
     /// Returns the root folder of the inventory.
@@ -136,8 +163,11 @@ impl<'a> Session<'a> {
     /// The request fails.
     pub fn at(&self, path: &str) -> Result<Option<ManagedObject>> {
         let path = format!("<inventoryPath>{}</inventoryPath>", escape_xml(path.trim_matches('/')));
-        let (answer, _) = call(&self.api, "FindByInventoryPath", self.manager("searchIndex")?, &path)?;
-        Ok(answer.at(&["Body", "FindByInventoryPathResponse", "returnval"]).map(|id| parse_reference(&answer, id)))
+        let (answer, _) =
+            call(&self.api, "FindByInventoryPath", self.manager("searchIndex")?, &path)?;
+        Ok(answer
+            .at(&["Body", "FindByInventoryPathResponse", "returnval"])
+            .map(|id| parse_reference(&answer, id)))
     }
 
     /// Returns all objects of type `kind` under `container`, with the properties `paths`, or with
@@ -145,11 +175,24 @@ impl<'a> Session<'a> {
     ///
     /// # Errors
     /// The request fails, for example because a property does not exist.
-    pub fn below(&self, container: &ManagedObject, kind: &str, paths: &[String]) -> Result<Vec<Found>> {
-        let view = format!("{}<type>{kind}</type><recursive>true</recursive>", container.written("container"));
-        let (answer, _) = call(&self.api, "CreateContainerView", self.manager("viewManager")?, &view)?;
-        let view = answer.at(&["Body", "CreateContainerViewResponse", "returnval"]).map(|id| parse_reference(&answer, id));
-        let view = view.ok_or_else(|| Box::new(Failure::new(format!("{} shows nothing of `{}`", self.api.name, container.id))))?;
+    pub fn below(
+        &self,
+        container: &ManagedObject,
+        kind: &str,
+        paths: &[String],
+    ) -> Result<Vec<Found>> {
+        let view = format!(
+            "{}<type>{kind}</type><recursive>true</recursive>",
+            container.written("container")
+        );
+        let (answer, _) =
+            call(&self.api, "CreateContainerView", self.manager("viewManager")?, &view)?;
+        let view = answer
+            .at(&["Body", "CreateContainerViewResponse", "returnval"])
+            .map(|id| parse_reference(&answer, id));
+        let view = view.ok_or_else(|| {
+            Box::new(Failure::new(format!("{} shows nothing of `{}`", self.api.name, container.id)))
+        })?;
         let way = "<skip>true</skip><selectSet xsi:type=\"TraversalSpec\"><name>view</name><type>ContainerView</type><path>view</path>\
                    <skip>false</skip></selectSet>";
         let found = self.properties(&format!("{}{way}", view.written("obj")), kind, paths);
@@ -163,19 +206,30 @@ impl<'a> Session<'a> {
     /// # Errors
     /// The request fails.
     pub fn attributes(&self) -> Result<HashMap<String, String>> {
-        let Some(manager) = self.content.get("customFieldsManager") else { return Ok(HashMap::new()) };
-        let found = self.properties(&manager.written("obj"), &manager.kind, &["field".to_owned()])?;
-        let fields = found.first().and_then(|one| one.properties.get("field")?.as_list()).unwrap_or_default();
-        let pair = |field: &Value| Some((field.get("key")?.to_string(), field.get("name")?.to_string()));
+        let Some(manager) = self.content.get("customFieldsManager") else {
+            return Ok(HashMap::new());
+        };
+        let found =
+            self.properties(&manager.written("obj"), &manager.kind, &["field".to_owned()])?;
+        let fields = found
+            .first()
+            .and_then(|one| one.properties.get("field")?.as_list())
+            .unwrap_or_default();
+        let pair =
+            |field: &Value| Some((field.get("key")?.to_string(), field.get("name")?.to_string()));
         Ok(fields.iter().filter_map(pair).collect())
     }
 
-    /// Retrieves the properties `paths` (all if empty) of objects of a kind, over all pages. `objects` is the XML that selects them.
+    /// Retrieves the properties `paths` (all if empty) of objects of a kind, over all pages.
+    /// `objects` is the XML that selects them.
     fn properties(&self, objects: &str, kind: &str, paths: &[String]) -> Result<Vec<Found>> {
         let collector = self.manager("propertyCollector")?;
         let wanted: String = match paths {
             [] => "<all>true</all>".into(),
-            paths => paths.iter().map(|path| format!("<pathSet>{}</pathSet>", escape_xml(path))).collect(),
+            paths => paths
+                .iter()
+                .map(|path| format!("<pathSet>{}</pathSet>", escape_xml(path)))
+                .collect(),
         };
         let asked = format!(
             "<specSet><propSet><type>{}</type>{wanted}</propSet><objectSet>{objects}</objectSet></specSet>\
@@ -186,7 +240,9 @@ impl<'a> Session<'a> {
         let mut all = Vec::new();
         loop {
             let (answer, _) = call(&self.api, method, collector, &arguments)?;
-            let Some(page) = answer.at(&["Body", &format!("{method}Response"), "returnval"]) else { return Ok(all) };
+            let Some(page) = answer.at(&["Body", &format!("{method}Response"), "returnval"]) else {
+                return Ok(all);
+            };
             let mut token = None;
             for (name, id) in answer.children(page) {
                 match name {
@@ -196,7 +252,8 @@ impl<'a> Session<'a> {
                 }
             }
             let Some(token) = token else { return Ok(all) };
-            (method, arguments) = ("ContinueRetrievePropertiesEx", format!("<token>{}</token>", escape_xml(&token)));
+            (method, arguments) =
+                ("ContinueRetrievePropertiesEx", format!("<token>{}</token>", escape_xml(&token)));
         }
     }
 
@@ -204,40 +261,76 @@ impl<'a> Session<'a> {
     ///
     /// # Errors
     /// A request fails.
-    pub fn tags(&self, objects: &[ManagedObject], user: &str, password: &str) -> Result<Vec<Vec<Tag>>> {
+    pub fn tags(
+        &self,
+        objects: &[ManagedObject],
+        user: &str,
+        password: &str,
+    ) -> Result<Vec<Vec<Tag>>> {
         let root = format!("{}/rest/com/vmware/cis", self.api.root);
-        let mut api =
-            Api { validate_certs: self.api.validate_certs, timeout: self.api.timeout, ..Api::new(self.api.name, root, self.api.around) };
-        api.headers.push(("Authorization".into(), format!("Basic {}", BASE64_STANDARD.encode(format!("{user}:{password}")))));
+        let mut api = Api {
+            validate_certs: self.api.validate_certs,
+            timeout: self.api.timeout,
+            ..Api::new(self.api.name, root, self.api.around)
+        };
+        api.headers.push((
+            "Authorization".into(),
+            format!("Basic {}", BASE64_STANDARD.encode(format!("{user}:{password}"))),
+        ));
         let session = crate::json(&api.ask("POST", "/session", None)?)?;
         let session = session.get("value").and_then(serde_json::Value::as_str).unwrap_or_default();
         api.headers = vec![("vmware-api-session-id".into(), session.to_owned())];
         let mut attached: HashMap<String, Vec<String>> = HashMap::new();
         for some in objects.chunks(TAG_QUERY_BATCH_SIZE) {
-            let ids: Vec<_> = some.iter().map(|object| serde_json::json!({"id": object.id, "type": object.kind})).collect();
+            let ids: Vec<_> = some
+                .iter()
+                .map(|object| serde_json::json!({"id": object.id, "type": object.kind}))
+                .collect();
             let asked = serde_json::json!({"object_ids": ids}).to_string();
             let path = "/tagging/tag-association?~action=list-attached-tags-on-objects";
             let answer = crate::json(&api.ask("POST", path, Some(("application/json", asked)))?)?;
-            for one in answer.get("value").and_then(|value| value.as_array()).into_iter().flatten() {
+            for one in answer.get("value").and_then(|value| value.as_array()).into_iter().flatten()
+            {
                 let texts = one.get("tag_ids").and_then(|ids| ids.as_array()).into_iter().flatten();
                 let texts = texts.filter_map(|id| id.as_str()).map(str::to_owned).collect();
-                attached.extend(one.pointer("/object_id/id").and_then(|id| id.as_str()).map(|id| (id.to_owned(), texts)));
+                attached.extend(
+                    one.pointer("/object_id/id")
+                        .and_then(|id| id.as_str())
+                        .map(|id| (id.to_owned(), texts)),
+                );
             }
         }
-        let described = |what: &str, ids: HashSet<&String>| -> Result<HashMap<String, serde_json::Value>> {
-            let ids: Vec<&String> = ids.into_iter().collect();
-            let all = crate::side_by_side(&ids, |id| api.get(&format!("/tagging/{what}/id:{}", crate::encoded(id))))?;
-            Ok(ids.into_iter().cloned().zip(all.into_iter().map(|mut answer| answer["value"].take())).collect())
-        };
+        let described =
+            |what: &str, ids: HashSet<&String>| -> Result<HashMap<String, serde_json::Value>> {
+                let ids: Vec<&String> = ids.into_iter().collect();
+                let all = crate::side_by_side(&ids, |id| {
+                    api.get(&format!("/tagging/{what}/id:{}", crate::encoded(id)))
+                })?;
+                Ok(ids
+                    .into_iter()
+                    .cloned()
+                    .zip(all.into_iter().map(|mut answer| answer["value"].take()))
+                    .collect())
+            };
         let tags = described("tag", attached.values().flatten().collect())?;
-        let text = |of: &serde_json::Value, name: &str| of.get(name).and_then(|value| value.as_str()).unwrap_or_default().to_owned();
-        let category_of: HashMap<&String, String> = tags.iter().map(|(id, tag)| (id, text(tag, "category_id"))).collect();
+        let text = |of: &serde_json::Value, name: &str| {
+            of.get(name).and_then(|value| value.as_str()).unwrap_or_default().to_owned()
+        };
+        let category_of: HashMap<&String, String> =
+            tags.iter().map(|(id, tag)| (id, text(tag, "category_id"))).collect();
         let categories = described("category", category_of.values().collect())?;
         let tag = |id: &String| {
             let category = categories.get(category_of.get(id)?)?;
-            Some(Tag { id: id.clone(), name: text(tags.get(id)?, "name"), category: text(category, "name") })
+            Some(Tag {
+                id: id.clone(),
+                name: text(tags.get(id)?, "name"),
+                category: text(category, "name"),
+            })
         };
-        Ok(objects.iter().map(|object| attached.get(&object.id).into_iter().flatten().filter_map(tag).collect()).collect())
+        Ok(objects
+            .iter()
+            .map(|object| attached.get(&object.id).into_iter().flatten().filter_map(tag).collect())
+            .collect())
     }
 }
 
@@ -253,9 +346,12 @@ impl Drop for Session<'_> {
 /// Parses an `objects` element of a property response to the object and its properties.
 fn found(answer: &Answer, of: Id) -> Option<Found> {
     let object = parse_reference(answer, answer.child(of, "obj")?);
-    let properties = answer
-        .children(of)
-        .filter(|(name, _)| *name == "propSet")
-        .filter_map(|(_, id)| Some((answer.content(answer.child(id, "name")?), types::property(answer, answer.child(id, "val")?))));
+    let properties =
+        answer.children(of).filter(|(name, _)| *name == "propSet").filter_map(|(_, id)| {
+            Some((
+                answer.content(answer.child(id, "name")?),
+                types::property(answer, answer.child(id, "val")?),
+            ))
+        });
     Some(Found { object, properties: properties.collect() })
 }

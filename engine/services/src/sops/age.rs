@@ -57,15 +57,23 @@ fn derive_key(secret: &[u8], salt: &[u8], info: &[u8]) -> Option<[u8; 32]> {
 }
 
 /// Decrypts with ChaCha20-Poly1305; `None` if authentication fails.
-fn decrypt_chacha20_poly1305(key: &[u8; 32], nonce: [u8; 12], mut sealed: Vec<u8>) -> Option<Vec<u8>> {
+fn decrypt_chacha20_poly1305(
+    key: &[u8; 32],
+    nonce: [u8; 12],
+    mut sealed: Vec<u8>,
+) -> Option<Vec<u8>> {
     let key = LessSafeKey::new(UnboundKey::new(&CHACHA20_POLY1305, key).ok()?);
-    let plain = key.open_in_place(Nonce::assume_unique_for_key(nonce), Aad::empty(), &mut sealed).ok()?;
+    let plain =
+        key.open_in_place(Nonce::assume_unique_for_key(nonce), Aad::empty(), &mut sealed).ok()?;
     Some(plain.to_vec())
 }
 
 /// Decrypts an ASCII-armoured age message; `None` if no identity matches or it is corrupt.
 pub(super) fn decrypted(message: &str, identities: &[Identity]) -> Option<Vec<u8>> {
-    let armored = message.trim().strip_prefix("-----BEGIN AGE ENCRYPTED FILE-----")?.strip_suffix("-----END AGE ENCRYPTED FILE-----")?;
+    let armored = message
+        .trim()
+        .strip_prefix("-----BEGIN AGE ENCRYPTED FILE-----")?
+        .strip_suffix("-----END AGE ENCRYPTED FILE-----")?;
     let bytes = BASE64_STANDARD.decode(armored.split_whitespace().collect::<String>()).ok()?;
     let end = bytes.windows(5).position(|window| window == b"\n--- ")? + 4;
     let header = std::str::from_utf8(&bytes[..end]).ok()?;
@@ -77,7 +85,11 @@ pub(super) fn decrypted(message: &str, identities: &[Identity]) -> Option<Vec<u8
     }
     let lines: Vec<&str> = lines.collect();
     let file_key = lines.windows(2).find_map(|lines| {
-        let share: [u8; 32] = BASE64_STANDARD_NO_PAD.decode(lines[0].strip_prefix("-> X25519 ")?).ok()?.try_into().ok()?;
+        let share: [u8; 32] = BASE64_STANDARD_NO_PAD
+            .decode(lines[0].strip_prefix("-> X25519 ")?)
+            .ok()?
+            .try_into()
+            .ok()?;
         let wrapped = BASE64_STANDARD_NO_PAD.decode(lines[1]).ok()?;
         identities.iter().find_map(|identity| unwrap_file_key(&share, &wrapped, identity))
     })?;
@@ -103,7 +115,11 @@ fn unwrap_file_key(share: &[u8; 32], wrapped: &[u8], identity: &Identity) -> Opt
     if secret == [0; 32] {
         return None;
     }
-    let key = derive_key(&secret, &[share.as_slice(), &identity.public].concat(), b"age-encryption.org/v1/X25519")?;
+    let key = derive_key(
+        &secret,
+        &[share.as_slice(), &identity.public].concat(),
+        b"age-encryption.org/v1/X25519",
+    )?;
     decrypt_chacha20_poly1305(&key, [0; 12], wrapped.to_vec())
 }
 
@@ -126,8 +142,16 @@ ZPy5S3OyRsnzCvJGjeHNkPcqiwXK5dHuVkKTX+0=
         let plain = decrypted(MESSAGE, &Identity::all(KEY)).unwrap();
         assert_eq!(plain, b"the text of a message");
         let other = "AGE-SECRET-KEY-1PWK4SCZNUUFAWVGVX6MFL0FU5DWHQTF46PXVV0DDGX5MJFJC4L0Q000000";
-        assert_eq!(decrypted(&MESSAGE.replace("+VUX7", "+VUX8"), &Identity::all(KEY)), None, "a changed message");
-        assert_eq!(decrypted(MESSAGE, &Identity::all(&other.replace("PWK4", "PWK5"))), None, "another key");
+        assert_eq!(
+            decrypted(&MESSAGE.replace("+VUX7", "+VUX8"), &Identity::all(KEY)),
+            None,
+            "a changed message"
+        );
+        assert_eq!(
+            decrypted(MESSAGE, &Identity::all(&other.replace("PWK4", "PWK5"))),
+            None,
+            "another key"
+        );
         assert_eq!(decrypted("no message", &Identity::all(KEY)), None);
     }
 }

@@ -10,16 +10,19 @@ use serde_json::json;
 use std::io::Write;
 use std::process::{Command, Stdio};
 
-/// Decrypts the data key that the values of a file are encrypted with. Tries the age, PGP and AWS KMS entries of the file's SOPS metadata
-/// `about`, in that order.
+/// Decrypts the data key that the values of a file are encrypted with. Tries the age, PGP and AWS
+/// KMS entries of the file's SOPS metadata `about`, in that order.
 ///
 /// # Errors
 /// No available key decrypts it, or it is split by `shamir_threshold`.
 pub(super) fn data_key(about: &Value, around: &Environment) -> Result<Vec<u8>> {
-    let entries = |kind: &str| about.get(kind).and_then(Value::as_list).unwrap_or_default().to_vec();
+    let entries =
+        |kind: &str| about.get(kind).and_then(Value::as_list).unwrap_or_default().to_vec();
     let message = |entry: &Value| entry.get("enc").map(ToString::to_string).unwrap_or_default();
     if about.get("shamir_threshold").and_then(Value::as_int).unwrap_or(0) > 1 {
-        return Err(Box::new(Failure::new("its key is divided among several (`shamir_threshold`), which is not supported")));
+        return Err(Box::new(Failure::new(
+            "its key is divided among several (`shamir_threshold`), which is not supported",
+        )));
     }
     let mut tried = Vec::new();
     let (age, pgp) = (entries("age"), entries("pgp"));
@@ -28,14 +31,25 @@ pub(super) fn data_key(about: &Value, around: &Environment) -> Result<Vec<u8>> {
         if let Some(key) = age.iter().find_map(|entry| decrypted(&message(entry), &identities)) {
             return Ok(key);
         }
-        let names: Vec<String> = age.iter().filter_map(|entry| entry.get("recipient")).map(ToString::to_string).collect();
-        let have = if identities.is_empty() { "there is no age key here" } else { "none of the age keys here fits" };
+        let names: Vec<String> = age
+            .iter()
+            .filter_map(|entry| entry.get("recipient"))
+            .map(ToString::to_string)
+            .collect();
+        let have = if identities.is_empty() {
+            "there is no age key here"
+        } else {
+            "none of the age keys here fits"
+        };
         tried.push(format!("{have}; it wants one of {}", names.join(", ")));
     }
     for entry in &pgp {
         match decrypt_with_gpg(&message(entry), around) {
             Ok(key) => return Ok(key),
-            Err(why) => tried.push(format!("PGP {}: {why}", entry.get("fp").map(ToString::to_string).unwrap_or_default())),
+            Err(why) => tried.push(format!(
+                "PGP {}: {why}",
+                entry.get("fp").map(ToString::to_string).unwrap_or_default()
+            )),
         }
     }
     for entry in &entries("kms") {
@@ -44,7 +58,10 @@ pub(super) fn data_key(about: &Value, around: &Environment) -> Result<Vec<u8>> {
             Err(failure) => tried.push(failure.to_string()),
         }
     }
-    let others: Vec<&str> = ["gcp_kms", "azure_kv", "hc_vault"].into_iter().filter(|kind| !entries(kind).is_empty()).collect();
+    let others: Vec<&str> = ["gcp_kms", "azure_kv", "hc_vault"]
+        .into_iter()
+        .filter(|kind| !entries(kind).is_empty())
+        .collect();
     if !others.is_empty() {
         tried.push(format!("keys of {} are not supported", others.join(", ")));
     }
@@ -56,25 +73,41 @@ pub(super) fn data_key(about: &Value, around: &Environment) -> Result<Vec<u8>> {
 ///
 /// Source: <https://docs.aws.amazon.com/kms/latest/APIReference/API_Decrypt.html>.
 fn decrypt_with_kms(entry: &Value, around: &Environment) -> Result<Vec<u8>> {
-    let text = |name: &str| entry.get(name).map(ToString::to_string).filter(|text| !text.is_empty());
+    let text =
+        |name: &str| entry.get(name).map(ToString::to_string).filter(|text| !text.is_empty());
     let arn = text("arn").unwrap_or_default();
     let region = arn.split(':').nth(3).unwrap_or_default();
     let chosen = Chosen { key: None, profile: text("aws_profile"), role: text("role") };
     let chain = Chain::new(around, region);
     let endpoint = endpoint("kms", region, chain.profile(&chosen), &chain.profiles, around);
-    let client = Client { service: "kms", region: region.to_owned(), endpoint, credentials: chain.find(&chosen)?, around };
+    let client = Client {
+        service: "kms",
+        region: region.to_owned(),
+        endpoint,
+        credentials: chain.find(&chosen)?,
+        around,
+    };
     let context = entry.get("context").map(Value::to_json).unwrap_or_else(|| json!({}));
-    let said = client.json("TrentService.Decrypt", &json!({"CiphertextBlob": text("enc"), "EncryptionContext": context, "KeyId": arn}))?;
+    let said = client.json(
+        "TrentService.Decrypt",
+        &json!({"CiphertextBlob": text("enc"), "EncryptionContext": context, "KeyId": arn}),
+    )?;
     let plain = said.get("Plaintext").and_then(serde_json::Value::as_str).unwrap_or_default();
-    BASE64_STANDARD.decode(plain).map_err(|e| Box::new(Failure::new(format!("AWS KMS gives no key for {arn}")).note(e.to_string())))
+    BASE64_STANDARD.decode(plain).map_err(|e| {
+        Box::new(Failure::new(format!("AWS KMS gives no key for {arn}")).note(e.to_string()))
+    })
 }
 
-/// Collects the private age keys from where SOPS looks for them: the `SOPS_AGE_KEY…` variables and the default `keys.txt`.
+/// Collects the private age keys from where SOPS looks for them: the `SOPS_AGE_KEY…` variables and
+/// the default `keys.txt`.
 fn identities(around: &Environment) -> Result<Vec<Identity>> {
     let mut identities = Identity::all(around.get("SOPS_AGE_KEY").unwrap_or_default());
     if let Some(line) = around.get("SOPS_AGE_KEY_CMD") {
-        let failed = |why: String| Box::new(Failure::new("the program of SOPS_AGE_KEY_CMD gives no key").note(why));
-        let output = Command::new("sh").args(["-c", line]).output().map_err(|e| failed(e.to_string()))?;
+        let failed = |why: String| {
+            Box::new(Failure::new("the program of SOPS_AGE_KEY_CMD gives no key").note(why))
+        };
+        let output =
+            Command::new("sh").args(["-c", line]).output().map_err(|e| failed(e.to_string()))?;
         if !output.status.success() {
             return Err(failed(String::from_utf8_lossy(&output.stderr).trim().to_owned()));
         }
@@ -82,13 +115,21 @@ fn identities(around: &Environment) -> Result<Vec<Identity>> {
     }
     if let Some(path) = around.get("SOPS_AGE_KEY_FILE") {
         let path = around.path(path);
-        let text = std::fs::read_to_string(&path)
-            .map_err(|e| Box::new(Failure::new(format!("cannot read SOPS_AGE_KEY_FILE, {}", path.display())).note(e.to_string())))?;
+        let text = std::fs::read_to_string(&path).map_err(|e| {
+            Box::new(
+                Failure::new(format!("cannot read SOPS_AGE_KEY_FILE, {}", path.display()))
+                    .note(e.to_string()),
+            )
+        })?;
         identities.extend(Identity::all(&text));
     }
-    let folder =
-        around.get("XDG_CONFIG_HOME").unwrap_or(if cfg!(target_os = "macos") { "~/Library/Application Support" } else { "~/.config" });
-    let usual = std::fs::read_to_string(around.path(folder).join("sops/age/keys.txt")).unwrap_or_default();
+    let folder = around.get("XDG_CONFIG_HOME").unwrap_or(if cfg!(target_os = "macos") {
+        "~/Library/Application Support"
+    } else {
+        "~/.config"
+    });
+    let usual =
+        std::fs::read_to_string(around.path(folder).join("sops/age/keys.txt")).unwrap_or_default();
     identities.extend(Identity::all(&usual));
     Ok(identities)
 }
@@ -105,6 +146,11 @@ fn decrypt_with_gpg(message: &str, around: &Environment) -> Result<Vec<u8>, Stri
     let output = child.wait_with_output().map_err(|e| e.to_string())?;
     match output.status.success() {
         true => Ok(output.stdout),
-        false => Err(String::from_utf8_lossy(&output.stderr).trim().lines().last().unwrap_or("gpg failed").to_owned()),
+        false => Err(String::from_utf8_lossy(&output.stderr)
+            .trim()
+            .lines()
+            .last()
+            .unwrap_or("gpg failed")
+            .to_owned()),
     }
 }

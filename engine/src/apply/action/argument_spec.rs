@@ -13,13 +13,23 @@ use protocol::value::{Map, Value};
 use std::collections::BTreeSet;
 
 /// Validates the arguments provided by the task, falling back to the variables named in the spec.
-pub(crate) fn validate(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Result<ActionResult> {
+pub(crate) fn validate(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    args: &Map,
+) -> Result<ActionResult> {
     let place = &ctx.task.action.place;
     let Some(spec) = args.get("argument_spec") else {
-        return Ok(ActionResult::failed(format!("\"argument_spec\" arg is required in args: {}", Value::from(args.clone()))));
+        return Ok(ActionResult::failed(format!(
+            "\"argument_spec\" arg is required in args: {}",
+            Value::from(args.clone())
+        )));
     };
     let Some(options) = spec.as_map() else {
-        return Ok(ActionResult::failed(format!("Incorrect type for argument_spec, expected dict and got {}", types::class_of(spec))));
+        return Ok(ActionResult::failed(format!(
+            "Incorrect type for argument_spec, expected dict and got {}",
+            types::class_of(spec)
+        )));
     };
     no_log::mark_variables(scope, options);
     let mut provided = variables(ctx, scope, options)?;
@@ -27,7 +37,11 @@ pub(crate) fn validate(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> 
         None | Some(Value::Null) => {}
         Some(given) => match given.as_map() {
             Some(given) => provided.extend(given.clone()),
-            None => return Err(Box::new(Diagnostic::input("`provided_arguments` must be a dictionary").at(place))),
+            None => {
+                return Err(Box::new(
+                    Diagnostic::input("`provided_arguments` must be a dictionary").at(place),
+                ));
+            }
         },
     }
     let secrets = no_log::register_values(ctx, options, &provided);
@@ -37,10 +51,17 @@ pub(crate) fn validate(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> 
     let mut errors = Vec::new();
     Level { options, path: &[] }.check(&mut provided, &mut errors);
     // Error messages quote values, including secrets too short to be redacted from other output.
-    let redact = |error: String| secrets.texts().fold(error, |error, secret| error.replace(secret, language::vault::REDACTED));
+    let redact = |error: String| {
+        secrets
+            .texts()
+            .fold(error, |error, secret| error.replace(secret, language::vault::REDACTED))
+    };
     let errors: Vec<String> = errors.into_iter().map(redact).collect();
     let mut returns = Map::default();
-    returns.insert("validate_args_context".into(), args.get("validate_args_context").cloned().unwrap_or_else(|| Map::default().into()));
+    returns.insert(
+        "validate_args_context".into(),
+        args.get("validate_args_context").cloned().unwrap_or_else(|| Map::default().into()),
+    );
     if errors.is_empty() {
         returns.insert("msg".into(), "The arg spec validation passed".into());
         return Ok(ActionResult::ok(returns));
@@ -59,7 +80,8 @@ fn variables(ctx: &TaskContext<'_>, scope: &HostScope, options: &Map) -> Result<
         for name in aliases(option).into_iter().chain([name]) {
             match scope.lookup(&name) {
                 Some(Binding::Value(value)) => found.insert(Value::str(&name), value),
-                Some(Binding::Source(node)) => found.insert(Value::str(&name), ctx.run.templates.value(&node, &scope.shared())?),
+                Some(Binding::Source(node)) => found
+                    .insert(Value::str(&name), ctx.run.templates.value(&node, &scope.shared())?),
                 _ => None,
             };
         }
@@ -68,7 +90,13 @@ fn variables(ctx: &TaskContext<'_>, scope: &HostScope, options: &Map) -> Result<
 }
 
 fn aliases(option: &Value) -> Vec<String> {
-    option.get("aliases").and_then(Value::as_list).unwrap_or_default().iter().map(Value::to_string).collect()
+    option
+        .get("aliases")
+        .and_then(Value::as_list)
+        .unwrap_or_default()
+        .iter()
+        .map(Value::to_string)
+        .collect()
 }
 
 /// Returns true if the option's spec sets the key `name`, such as `required`, to a true value.
@@ -84,9 +112,14 @@ struct Level<'a> {
 }
 
 impl Level<'_> {
-    /// Returns the suffix ` found in a -> b` that names the parent options in an error message; empty at the top level.
+    /// Returns the suffix ` found in a -> b` that names the parent options in an error message;
+    /// empty at the top level.
     fn found_in(&self) -> String {
-        if self.path.is_empty() { String::new() } else { format!(" found in {}", self.path.join(" -> ")) }
+        if self.path.is_empty() {
+            String::new()
+        } else {
+            format!(" found in {}", self.path.join(" -> "))
+        }
     }
 
     /// Validates the given values and adds an error for each invalid one.
@@ -102,7 +135,8 @@ impl Level<'_> {
                 others.extend(aliases(option));
             }
             let list = |names: BTreeSet<String>| names.into_iter().collect::<Vec<_>>().join(", ");
-            let mut message = format!("{}. Supported parameters include: {}", list(unsupported), list(supported));
+            let mut message =
+                format!("{}. Supported parameters include: {}", list(unsupported), list(supported));
             if !others.is_empty() {
                 message.push_str(&format!(" ({})", list(others)));
             }
@@ -110,27 +144,41 @@ impl Level<'_> {
         }
     }
 
-    /// Returns the spec of the options at the nesting level of the last of these dotted paths, to list what is supported there.
+    /// Returns the spec of the options at the nesting level of the last of these dotted paths, to
+    /// list what is supported there.
     fn options_at_last_path(&self, paths: &BTreeSet<String>) -> Map {
         let mut options = self.options.clone();
         let path = paths.iter().next_back().cloned().unwrap_or_default();
         let mut names: Vec<&str> = path.split('.').collect();
         names.pop();
         for name in names {
-            let Some(inner) = options.get(name).and_then(|o| o.get("options")).and_then(Value::as_map).cloned() else { break };
+            let Some(inner) =
+                options.get(name).and_then(|o| o.get("options")).and_then(Value::as_map).cloned()
+            else {
+                break;
+            };
             options = inner;
         }
         options
     }
 
-    /// Applies aliases and defaults to `given`, then checks required options, types, choices and suboptions. Adds the dotted paths of
-    /// unknown options to `unsupported`.
-    fn check_all(&self, given: &mut Map, errors: &mut Vec<String>, unsupported: &mut BTreeSet<String>) {
+    /// Applies aliases and defaults to `given`, then checks required options, types, choices and
+    /// suboptions. Adds the dotted paths of unknown options to `unsupported`.
+    fn check_all(
+        &self,
+        given: &mut Map,
+        errors: &mut Vec<String>,
+        unsupported: &mut BTreeSet<String>,
+    ) {
         self.rename_aliases(given);
         for name in given.keys().map(Value::to_string) {
-            let known = self.options.iter().any(|(n, o)| n.as_str() == Some(name.as_str()) || aliases(o).contains(&name));
+            let known = self
+                .options
+                .iter()
+                .any(|(n, o)| n.as_str() == Some(name.as_str()) || aliases(o).contains(&name));
             if !known {
-                unsupported.insert(self.path.iter().chain([&name]).cloned().collect::<Vec<_>>().join("."));
+                unsupported
+                    .insert(self.path.iter().chain([&name]).cloned().collect::<Vec<_>>().join("."));
             }
         }
         self.fill_defaults(given);
@@ -143,7 +191,11 @@ impl Level<'_> {
         if !missing.is_empty() {
             let mut missing = missing;
             missing.sort();
-            errors.push(format!("missing required arguments: {}{}", missing.join(", "), self.found_in()));
+            errors.push(format!(
+                "missing required arguments: {}{}",
+                missing.join(", "),
+                self.found_in()
+            ));
         }
         self.check_types(given, errors);
         self.check_choices(given, errors);
@@ -169,7 +221,8 @@ impl Level<'_> {
         }
     }
 
-    /// Converts each given value to its option's type in place, and adds an error for each that cannot be converted.
+    /// Converts each given value to its option's type in place, and adds an error for each that
+    /// cannot be converted.
     fn check_types(&self, given: &mut Map, errors: &mut Vec<String>) {
         for (name, option) in self.options {
             let Some(value) = given.get(name).cloned() else { continue };
@@ -180,13 +233,18 @@ impl Level<'_> {
             let value = match types::convert(&wanted, &value) {
                 Ok(value) => value,
                 Err(why) => {
-                    let inside = if self.path.is_empty() { String::new() } else { format!(" found in '{}'.", self.path.join(" -> ")) };
+                    let inside = if self.path.is_empty() {
+                        String::new()
+                    } else {
+                        format!(" found in '{}'.", self.path.join(" -> "))
+                    };
                     let is = value.reveal().python_type();
                     errors.push(format!("argument '{name}' is of type {is}{inside} and we were unable to convert to {wanted}: {why}"));
                     continue;
                 }
             };
-            let elements = option.get("elements").map(Value::to_string).filter(|_| wanted == "list");
+            let elements =
+                option.get("elements").map(Value::to_string).filter(|_| wanted == "list");
             let value = match (elements, value.as_list()) {
                 (Some(element), Some(items)) => self.check_elements(name, &element, items, errors),
                 _ => value,
@@ -195,15 +253,26 @@ impl Level<'_> {
         }
     }
 
-    /// Returns the list with its items converted to the type `wanted`. An item that cannot be converted stays as it is and adds an error.
-    fn check_elements(&self, name: &Value, wanted: &str, items: &[Value], errors: &mut Vec<String>) -> Value {
+    /// Returns the list with its items converted to the type `wanted`. An item that cannot be
+    /// converted stays as it is and adds an error.
+    fn check_elements(
+        &self,
+        name: &Value,
+        wanted: &str,
+        items: &[Value],
+        errors: &mut Vec<String>,
+    ) -> Value {
         let mut converted = Vec::new();
         for item in items {
             match types::convert(wanted, item) {
                 Ok(value) => converted.push(value),
                 Err(why) => {
                     let is = item.reveal().python_type();
-                    let inside = if self.path.is_empty() { String::new() } else { format!(" found in '{}'.", self.path.join(" -> ")) };
+                    let inside = if self.path.is_empty() {
+                        String::new()
+                    } else {
+                        format!(" found in '{}'.", self.path.join(" -> "))
+                    };
                     errors.push(format!(
                         "Elements value for option '{name}'{inside} is of type {is} and we were unable to convert to {wanted}: {why}"
                     ));
@@ -216,19 +285,30 @@ impl Level<'_> {
 
     fn check_choices(&self, given: &Map, errors: &mut Vec<String>) {
         for (name, option) in self.options {
-            let (Some(choices), Some(value)) = (option.get("choices").and_then(Value::as_list), given.get(name)) else { continue };
+            let (Some(choices), Some(value)) =
+                (option.get("choices").and_then(Value::as_list), given.get(name))
+            else {
+                continue;
+            };
             let shown = choices.iter().map(Value::to_string).collect::<Vec<_>>().join(", ");
             match value {
                 Value::Null => {}
                 Value::List(items) => {
-                    let odd: Vec<String> = items.iter().filter(|i| !choices.contains(i)).map(Value::to_string).collect();
+                    let odd: Vec<String> = items
+                        .iter()
+                        .filter(|i| !choices.contains(i))
+                        .map(Value::to_string)
+                        .collect();
                     if !odd.is_empty() {
                         let odd = odd.join(", ");
                         errors.push(format!("value of {name} must be one or more of: {shown}. Got no match for: {odd}{}", self.found_in()));
                     }
                 }
                 value if !choices.contains(value) => {
-                    errors.push(format!("value of {name} must be one of: {shown}, got: {value}{}", self.found_in()));
+                    errors.push(format!(
+                        "value of {name} must be one of: {shown}, got: {value}{}",
+                        self.found_in()
+                    ));
                 }
                 _ => {}
             }
@@ -236,7 +316,12 @@ impl Level<'_> {
     }
 
     /// Checks suboptions, in dictionaries and in lists of dictionaries.
-    fn check_suboptions(&self, given: &mut Map, errors: &mut Vec<String>, unsupported: &mut BTreeSet<String>) {
+    fn check_suboptions(
+        &self,
+        given: &mut Map,
+        errors: &mut Vec<String>,
+        unsupported: &mut BTreeSet<String>,
+    ) {
         for (name, option) in self.options {
             let wanted = option.get("type").map(Value::to_string).unwrap_or_default();
             let Some(inner) = option.get("options").and_then(Value::as_map) else { continue };
@@ -248,14 +333,20 @@ impl Level<'_> {
                 Some(Value::List(items)) => items.to_vec(),
                 Some(other) => vec![other.clone()],
             };
-            if wanted != "dict" && option.get("elements").map(Value::to_string).as_deref() != Some("dict") {
+            if wanted != "dict"
+                && option.get("elements").map(Value::to_string).as_deref() != Some("dict")
+            {
                 continue;
             }
             for entry in entries {
                 match types::convert("dict", &entry) {
-                    Ok(Value::Map(entry)) => level.check_all(&mut (*entry).clone(), errors, unsupported),
+                    Ok(Value::Map(entry)) => {
+                        level.check_all(&mut (*entry).clone(), errors, unsupported)
+                    }
                     Err(why) if wanted == "dict" => {
-                        errors.push(format!("value of '{name}' must be of type dict or list of dicts"));
+                        errors.push(format!(
+                            "value of '{name}' must be of type dict or list of dicts"
+                        ));
                         errors.push(why);
                     }
                     _ => {}

@@ -16,9 +16,13 @@ fn written<'a>(args: &'a Vars, name: &str) -> Option<&'a Node> {
 
 /// `fail`: fails with a message.
 pub(crate) fn fail(args: &Map) -> Result<ActionResult> {
-    let message = args.get("msg").cloned().unwrap_or_else(|| "Failed as requested from task".into());
+    let message =
+        args.get("msg").cloned().unwrap_or_else(|| "Failed as requested from task".into());
     let shown = message.redacted().to_string();
-    Ok(ActionResult { returns: Map::from_iter([("msg".into(), message)]), ..ActionResult::failed(shown) })
+    Ok(ActionResult {
+        returns: Map::from_iter([("msg".into(), message)]),
+        ..ActionResult::failed(shown)
+    })
 }
 
 /// `debug`: prints a message or a variable.
@@ -27,7 +31,10 @@ pub(crate) fn debug(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Res
     if verbosity > i64::from(ctx.run.fleet.options.verbosity) {
         let mut returns = Map::default();
         returns.insert("skipped_reason".into(), "Verbosity threshold not met.".into());
-        return Ok(ActionResult { status: crate::event::Status::Skipped, ..ActionResult::ok(returns) });
+        return Ok(ActionResult {
+            status: crate::event::Status::Skipped,
+            ..ActionResult::ok(returns)
+        });
     }
     if args.contains_key("var") && args.contains_key("msg") {
         return Ok(ActionResult::failed("parameters are mutually exclusive: msg|var"));
@@ -44,9 +51,11 @@ pub(crate) fn debug(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Res
             let name = var.reveal().to_string();
             let node = written(&ctx.task.action.args, "var");
             if let Some(why) = untrusted_reason(scope, node, &name) {
-                let error = Diagnostic::new(Kind::Template, why).at(node.map_or(&ctx.task.action.place, Node::place));
-                let error =
-                    error.said("Encountered untrusted template or expression.").said_while("Error while resolving `var` expression");
+                let error = Diagnostic::new(Kind::Template, why)
+                    .at(node.map_or(&ctx.task.action.place, Node::place));
+                let error = error
+                    .said("Encountered untrusted template or expression.")
+                    .said_while("Error while resolving `var` expression");
                 return Err(Box::new(error.hint("show a computed value by `msg`")));
             }
             let mut troubles = Vec::new();
@@ -60,7 +69,11 @@ pub(crate) fn debug(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Res
             returns.insert(Value::str(&name), shown);
             if !troubles.is_empty() {
                 let many = if troubles.len() == 1 { "" } else { "s" };
-                let warning = format!("Encountered {} template error{many}.\n{}", troubles.len(), troubles.join("\n"));
+                let warning = format!(
+                    "Encountered {} template error{many}.\n{}",
+                    troubles.len(),
+                    troubles.join("\n")
+                );
                 returns.insert("warnings".into(), Value::list([Value::str(&warning)]));
                 return Ok(ActionResult { warnings: vec![warning], ..ActionResult::ok(returns) });
             }
@@ -79,7 +92,9 @@ pub(crate) fn debug(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Res
 /// if the string comes from `module_defaults` or from a dictionary.
 fn untrusted_reason(scope: &HostScope, written: Option<&Node>, text: &str) -> Option<&'static str> {
     const COMPUTED: &str = "a text that was computed is not taken as an expression";
-    let Some(written) = written else { return (!scope.is_written(text) && text != OMIT).then_some(COMPUTED) };
+    let Some(written) = written else {
+        return (!scope.is_written(text) && text != OMIT).then_some(COMPUTED);
+    };
     match written.data() {
         Data::Unsafe(_) => Some("what is marked `!unsafe` is not taken as an expression"),
         Data::Str(template) if template.contains("{{") || template.contains("{%") => {
@@ -90,22 +105,36 @@ fn untrusted_reason(scope: &HostScope, written: Option<&Node>, text: &str) -> Op
     }
 }
 
-/// Evaluates the expression of `debug: var=…`. An undefined part is replaced by its error text, which is also added to `troubles`.
-fn variable(ctx: &TaskContext<'_>, scope: &HostScope, expression: &str, troubles: &mut Vec<String>) -> Result<Value> {
+/// Evaluates the expression of `debug: var=…`. An undefined part is replaced by its error text,
+/// which is also added to `troubles`.
+fn variable(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    expression: &str,
+    troubles: &mut Vec<String>,
+) -> Result<Value> {
     let node = match scope.lookup(expression) {
         Some(Binding::Value(value)) => return Ok(value),
         Some(Binding::Source(node)) => node,
         _ => {
-            let place = written(&ctx.task.action.args, "var").map_or(&ctx.task.action.place, Node::place).clone();
+            let place = written(&ctx.task.action.args, "var")
+                .map_or(&ctx.task.action.place, Node::place)
+                .clone();
             Node::new(place, Data::Str(format!("{{{{ {expression} }}}}").into()))
         }
     };
-    render_leniently(ctx, &node, scope, troubles).map_err(|error| Box::new(error.said_while("Error while resolving `var` expression")))
+    render_leniently(ctx, &node, scope, troubles)
+        .map_err(|error| Box::new(error.said_while("Error while resolving `var` expression")))
 }
 
-/// Renders a value part by part, so that one undefined part does not hide the others: its error text replaces it and is added to
-/// `troubles`.
-fn render_leniently(ctx: &TaskContext<'_>, node: &Node, scope: &HostScope, troubles: &mut Vec<String>) -> Result<Value> {
+/// Renders a value part by part, so that one undefined part does not hide the others: its error
+/// text replaces it and is added to `troubles`.
+fn render_leniently(
+    ctx: &TaskContext<'_>,
+    node: &Node,
+    scope: &HostScope,
+    troubles: &mut Vec<String>,
+) -> Result<Value> {
     match node.data() {
         Data::List(items) => {
             let items = items.iter().map(|item| render_leniently(ctx, item, scope, troubles));
@@ -113,7 +142,10 @@ fn render_leniently(ctx: &TaskContext<'_>, node: &Node, scope: &HostScope, troub
         }
         Data::Map(pairs) => {
             let pair = |(key, value): &(Node, Node)| {
-                Ok((render_leniently(ctx, key, scope, troubles)?, render_leniently(ctx, value, scope, troubles)?))
+                Ok((
+                    render_leniently(ctx, key, scope, troubles)?,
+                    render_leniently(ctx, value, scope, troubles)?,
+                ))
             };
             Ok(pairs.iter().map(pair).collect::<Result<Map>>()?.into())
         }

@@ -26,11 +26,18 @@ use std::path::{Component, Path, PathBuf};
 /// The number of bytes to read per request.
 const CHUNK_BYTES: u64 = 8 << 20;
 
-/// Runs `fetch`: copies a file from the host to the controller in chunks, unless the local copy has the same checksum. A plan writes
-/// nothing.
-pub(crate) async fn fetch(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Result<ActionResult> {
+/// Runs `fetch`: copies a file from the host to the controller in chunks, unless the local copy has
+/// the same checksum. A plan writes nothing.
+pub(crate) async fn fetch(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    args: &Map,
+) -> Result<ActionResult> {
     let needed = |name: &str| {
-        let error = || Diagnostic::input(format!("`fetch` needs the argument `{name}`")).at(&ctx.task.action.place);
+        let error = || {
+            Diagnostic::input(format!("`fetch` needs the argument `{name}`"))
+                .at(&ctx.task.action.place)
+        };
         let missing = || Box::new(error().said("src and dest are required"));
         args.get(name).filter(|v| !matches!(v, Value::Null)).ok_or_else(missing)
     };
@@ -40,7 +47,9 @@ pub(crate) async fn fetch(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) 
     }
     for (name, value) in [("source", source), ("dest", dest)] {
         if matches!(value.reveal(), Value::List(_) | Value::Map(_)) {
-            return Ok(ActionResult::failed(format!("Invalid type supplied for {name} option, it must be a string")));
+            return Ok(ActionResult::failed(format!(
+                "Invalid type supplied for {name} option, it must be a string"
+            )));
         }
     }
     if ctx.run.live && !changes_host(ctx, scope)? {
@@ -51,7 +60,11 @@ pub(crate) async fn fetch(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) 
     let (source, dest) = (source.reveal().to_string(), dest.reveal().to_string());
     let target = target(ctx, scope)?;
     let ask = async |from: u64, packs: bool| {
-        let part = [("_from", Value::Int(from as i64)), ("_most", Value::Int(CHUNK_BYTES as i64)), ("_packs", Value::Bool(packs))];
+        let part = [
+            ("_from", Value::Int(from as i64)),
+            ("_most", Value::Int(CHUNK_BYTES as i64)),
+            ("_packs", Value::Bool(packs)),
+        ];
         let asked = [("src", Value::str(&source))].into_iter().chain(part);
         let asked = asked.map(|(name, value)| (name.into(), value)).collect();
         // Not journaled: a resumed run checks the file again.
@@ -66,7 +79,9 @@ pub(crate) async fn fetch(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) 
         Ok(path) => path,
         Err(message) => return Ok(ActionResult::failed(message)),
     };
-    let (Some(mut piece), Some(checksum)) = (decoded_content(&first), first.returns.get("checksum").and_then(Value::as_str)) else {
+    let (Some(mut piece), Some(checksum)) =
+        (decoded_content(&first), first.returns.get("checksum").and_then(Value::as_str))
+    else {
         if first.status == Status::Unknown {
             planned::leave_open(&path, &format!("the task `{}`", ctx.name.name));
         }
@@ -90,8 +105,12 @@ pub(crate) async fn fetch(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) 
         if let Some(refused) = ctx.refusal(scope, &change).await {
             return Ok(refused);
         }
-        let refused =
-            |e: io::Error| Box::new(Diagnostic::new(Kind::System, format!("cannot write `{}`", path.display())).note(e.to_string()));
+        let refused = |e: io::Error| {
+            Box::new(
+                Diagnostic::new(Kind::System, format!("cannot write `{}`", path.display()))
+                    .note(e.to_string()),
+            )
+        };
         // Keep a symlink and write to its target.
         let place = path.canonicalize().unwrap_or_else(|_| path.clone());
         let mut file = temp_file_beside(&place).map_err(refused)?;
@@ -110,7 +129,9 @@ pub(crate) async fn fetch(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) 
         // The download must match the initial checksum, even if the remote file has changed since.
         let arrived = digests(file.path()).await.filter(|(sha1, _)| sha1 == checksum);
         let Some((_, md5)) = arrived else {
-            return Ok(ActionResult::failed(format!("{source} changed while it was fetched, or did not arrive whole")));
+            return Ok(ActionResult::failed(format!(
+                "{source} changed while it was fetched, or did not arrive whole"
+            )));
         };
         file.persist(&place).map_err(|e| refused(e.error))?;
         returns.insert("md5sum".into(), md5.into());
@@ -128,9 +149,14 @@ fn is_compressed(answer: &ActionResult) -> bool {
     answer.returns.get("packed").is_some_and(|packed| *packed == Value::Bool(true))
 }
 
-/// Returns the base64-decoded `content` of a `slurp` response. Compressed content is inflated, up to the size of one chunk.
+/// Returns the base64-decoded `content` of a `slurp` response. Compressed content is inflated, up
+/// to the size of one chunk.
 fn decoded_content(answer: &ActionResult) -> Option<Vec<u8>> {
-    let content = answer.returns.get("content").and_then(Value::as_str).and_then(|text| STANDARD.decode(text).ok())?;
+    let content = answer
+        .returns
+        .get("content")
+        .and_then(Value::as_str)
+        .and_then(|text| STANDARD.decode(text).ok())?;
     if !is_compressed(answer) {
         return Some(content);
     }
@@ -145,7 +171,8 @@ fn temp_file_beside(path: &Path) -> io::Result<tempfile::NamedTempFile> {
     let folder = path.parent().unwrap_or(Path::new("."));
     std::fs::create_dir_all(folder)?;
     let usual = std::fs::Permissions::from_mode(0o666);
-    let file = tempfile::Builder::new().prefix(".fetched-").permissions(usual).tempfile_in(folder)?;
+    let file =
+        tempfile::Builder::new().prefix(".fetched-").permissions(usual).tempfile_in(folder)?;
     if let Ok(before) = path.metadata() {
         file.as_file().set_permissions(before.permissions())?;
     }
@@ -162,10 +189,20 @@ async fn digests(path: &Path) -> Option<(String, String)> {
 
 /// Returns the controller path for a fetched file. Fails if the path is a directory or is outside
 /// the per-host directory.
-fn destination(ctx: &TaskContext<'_>, args: &Map, source: &str, dest: &str) -> std::result::Result<PathBuf, String> {
+fn destination(
+    ctx: &TaskContext<'_>,
+    args: &Map,
+    source: &str,
+    dest: &str,
+) -> std::result::Result<PathBuf, String> {
     let base = ctx.batch.instance.dir.join(dest);
     if !flag(args, "flat", false) {
-        let led_out = || format!("{source} would be written outside of {}: a host does not choose files of this machine", base.display());
+        let led_out = || {
+            format!(
+                "{source} would be written outside of {}: a host does not choose files of this machine",
+                base.display()
+            )
+        };
         let own = join_within(&base, ctx.host).filter(|own| *own != base).ok_or_else(led_out)?;
         return join_within(&own, source).filter(|path| stays(&own, path)).ok_or_else(led_out);
     }
@@ -198,11 +235,13 @@ fn join_within(folder: &Path, path: &str) -> Option<PathBuf> {
 /// Returns true if no symlink in `path` leads outside `folder`.
 fn stays(folder: &Path, path: &Path) -> bool {
     let Ok(real) = folder.canonicalize() else { return true };
-    path.ancestors().find_map(|part| part.canonicalize().ok()).is_none_or(|part| part.starts_with(real))
+    path.ancestors()
+        .find_map(|part| part.canonicalize().ok())
+        .is_none_or(|part| part.starts_with(real))
 }
 
-/// Adjusts the failed result of reading `source`. A missing file or a directory becomes a success unless `fails` (`fail_on_missing`) is
-/// set; other failures stay.
+/// Adjusts the failed result of reading `source`. A missing file or a directory becomes a success
+/// unless `fails` (`fail_on_missing`) is set; other failures stay.
 fn not_fetched(mut done: ActionResult, source: &str, fails: bool) -> ActionResult {
     let said = done.message.clone().unwrap_or_default();
     let plain = if said.starts_with("File not found") {
@@ -243,6 +282,12 @@ mod tests {
         std::os::unix::fs::symlink("/etc", own.join("out")).expect("made");
         std::os::unix::fs::symlink("etc", own.join("in")).expect("made");
         let stays = |path: &str| stays(&own, &own.join(path));
-        assert!(stays("etc/a") && stays("in/a/b") && stays("new") && !stays("out/passwd") && !stays("out/none"));
+        assert!(
+            stays("etc/a")
+                && stays("in/a/b")
+                && stays("new")
+                && !stays("out/passwd")
+                && !stays("out/none")
+        );
     }
 }

@@ -12,7 +12,10 @@ use protocol::value::Map;
 /// Runs `meta` for one host.
 pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionResult> {
     let node = ctx.task.action.free_form.as_ref();
-    let what = node.map(|n| ctx.run.templates.value(n, &scope.shared()).map(|v| v.to_string())).transpose()?.unwrap_or_default();
+    let what = node
+        .map(|n| ctx.run.templates.value(n, &scope.shared()).map(|v| v.to_string()))
+        .transpose()?
+        .unwrap_or_default();
     let progress: &Progress = &ctx.run.progress;
     let said = match what.as_str() {
         "noop" | "role_complete" => "noop".to_string(),
@@ -36,7 +39,8 @@ pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Act
                 format!("ending role {} for {}", role.name, ctx.host)
             }
             None => {
-                let error = Diagnostic::input("`meta: end_role` stands in no role").at(&ctx.task.place);
+                let error =
+                    Diagnostic::input("`meta: end_role` stands in no role").at(&ctx.task.place);
                 return Err(Box::new(error.hint("use `end_play` or `end_host` outside of roles")));
             }
         },
@@ -65,7 +69,9 @@ pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Act
         }
         other => {
             let place = node.map_or(&ctx.task.place, |n| n.place());
-            let error = Diagnostic::input(format!("`meta` knows no `{other}`")).at(place).nearest(other, META);
+            let error = Diagnostic::input(format!("`meta` knows no `{other}`"))
+                .at(place)
+                .nearest(other, META);
             return Err(Box::new(error.hint(format!("it takes: {}", META.join(", ")))));
         }
     };
@@ -75,7 +81,13 @@ pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Act
 /// Returns the result of a `meta` task whose condition is false, or `None` if the action ignores
 /// conditions.
 pub(crate) fn skipped(ctx: &TaskContext<'_>) -> Option<Map> {
-    let what = ctx.task.action.free_form.as_ref().and_then(language::yaml::Node::as_str).unwrap_or_default();
+    let what = ctx
+        .task
+        .action
+        .free_form
+        .as_ref()
+        .and_then(language::yaml::Node::as_str)
+        .unwrap_or_default();
     let host = ctx.host;
     let instead = match what {
         "flush_handlers" => format!("not running handlers for {host}"),
@@ -84,11 +96,17 @@ pub(crate) fn skipped(ctx: &TaskContext<'_>) -> Option<Map> {
         "end_host" => format!("continuing execution for {host}"),
         "end_play" => "continuing play".to_string(),
         "end_batch" => "continuing current batch".to_string(),
-        "end_role" => format!("continuing role {} for {host}", ctx.inherited.role.as_ref().map_or("", |role| &role.name)),
+        "end_role" => format!(
+            "continuing role {} for {host}",
+            ctx.inherited.role.as_ref().map_or("", |role| &role.name)
+        ),
         _ => return None,
     };
     let mut returns = Map::default();
     returns.insert("msg".into(), what.into());
-    returns.insert("skip_reason".into(), format!("{what} conditional evaluated to False, {instead}").into());
+    returns.insert(
+        "skip_reason".into(),
+        format!("{what} conditional evaluated to False, {instead}").into(),
+    );
     Some(returns)
 }

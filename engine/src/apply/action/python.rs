@@ -37,9 +37,17 @@ struct PluginState {
 }
 
 /// Runs the plugin once a plugin process is available.
-pub(crate) async fn run(ctx: &TaskContext<'_>, scope: &HostScope, plugin: Plugin, args: Map) -> Result<ActionResult> {
+pub(crate) async fn run(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    plugin: Plugin,
+    args: Map,
+) -> Result<ActionResult> {
     let module = &ctx.task.action.module;
-    if args.contains_key("_raw_params") && !known_module(module) && !library::takes_free_text(module, &ctx.inherited.collections()) {
+    if args.contains_key("_raw_params")
+        && !known_module(module)
+        && !library::takes_free_text(module, &ctx.inherited.collections())
+    {
         return Err(Box::new(crate::graph::check::stray_text(ctx.task)));
     }
     let _place = ctx.run.python_actions.acquire().await;
@@ -47,11 +55,19 @@ pub(crate) async fn run(ctx: &TaskContext<'_>, scope: &HostScope, plugin: Plugin
 }
 
 /// Runs the plugin and handles its requests.
-async fn run_plugin(ctx: &TaskContext<'_>, scope: &HostScope, plugin: Plugin, args: Map) -> Result<ActionResult> {
+async fn run_plugin(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    plugin: Plugin,
+    args: Map,
+) -> Result<ActionResult> {
     let name = plugin.name.clone();
     if let Some(what) = args.values().find_map(Value::first_unknown) {
         let change = Change::new(Action::Run, "action", name);
-        return Ok(ActionResult { changes: vec![change], ..ActionResult::unknown(format!("depends on {what}")) });
+        return Ok(ActionResult {
+            changes: vec![change],
+            ..ActionResult::unknown(format!("depends on {what}"))
+        });
     }
     if must_not_execute() {
         return Ok(ActionResult::unknown(NOT_IN_CHECK_MODE));
@@ -71,16 +87,24 @@ async fn run_plugin(ctx: &TaskContext<'_>, scope: &HostScope, plugin: Plugin, ar
         // If the plugin has exited in the meantime, its own result reports that.
         let _ = answer.send(Box::pin(parts.answer(ctx, scope, question)).await);
     }
-    let result = talk
-        .await
-        .unwrap_or_else(|e| Err(Box::new(language::diagnostic::Diagnostic::new(language::diagnostic::Kind::System, e.to_string()))));
+    let result = talk.await.unwrap_or_else(|e| {
+        Err(Box::new(language::diagnostic::Diagnostic::new(
+            language::diagnostic::Kind::System,
+            e.to_string(),
+        )))
+    });
     let covered = Redactor::of(&parts.secrets, ctx.run.templates.vault());
     covered.done(parts.end(ctx, scope, &name, result))
 }
 
 /// Builds the `task` and `play` dictionaries that give a Python action plugin its arguments,
 /// connection and `become` settings.
-fn told(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, args: Map) -> Result<Vec<(String, Value)>> {
+fn told(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    name: &str,
+    args: Map,
+) -> Result<Vec<(String, Value)>> {
     let (target, checks) = (target(ctx, scope)?, !changes_host(ctx, scope)?);
     let background = ctx.number(ctx.task.background.as_ref(), "async", scope)?.unwrap_or(0.0);
     let task = [
@@ -94,9 +118,15 @@ fn told(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, args: Map) -> Resu
         ("delegate_to", target.delegate.as_deref().map_or(Value::Null, Value::str)),
     ];
     let (way, address, port, login) = match &target.connection.kind {
-        ConnectionKind::Ssh(ssh) | ConnectionKind::SshClient(_, ssh) => ("ssh", ssh.address.as_str(), ssh.port, ssh.user.as_deref()),
-        ConnectionKind::Inside(inside) => (inside.words[0].as_str(), ctx.host, None, inside.user.as_deref()),
-        ConnectionKind::Socket(listening) => ("socket", ctx.host, None, Some(listening.user.as_str())),
+        ConnectionKind::Ssh(ssh) | ConnectionKind::SshClient(_, ssh) => {
+            ("ssh", ssh.address.as_str(), ssh.port, ssh.user.as_deref())
+        }
+        ConnectionKind::Inside(inside) => {
+            (inside.words[0].as_str(), ctx.host, None, inside.user.as_deref())
+        }
+        ConnectionKind::Socket(listening) => {
+            ("socket", ctx.host, None, Some(listening.user.as_str()))
+        }
         ConnectionKind::Bus(outward) => ("bus", ctx.host, None, Some(outward.user.as_str())),
         ConnectionKind::Local => ("local", "localhost", None, None),
     };
@@ -118,14 +148,26 @@ fn told(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, args: Map) -> Resu
 }
 
 impl PluginState {
-    /// Answers a request of the plugin: a query to the templating engine, or an action, module or command to run, whose changes it records.
-    /// Fails if the answer is known only after apply.
-    async fn answer(&mut self, ctx: &TaskContext<'_>, scope: &HostScope, question: Question) -> Result<Option<Value>, String> {
+    /// Answers a request of the plugin: a query to the templating engine, or an action, module or
+    /// command to run, whose changes it records. Fails if the answer is known only after apply.
+    async fn answer(
+        &mut self,
+        ctx: &TaskContext<'_>,
+        scope: &HostScope,
+        question: Question,
+    ) -> Result<Option<Value>, String> {
         let Question::Work(work, args) = question else {
-            let answer = ctx.run.templates.answer(question, &scope.shared()).map_err(|error| error.words().to_owned())?;
+            let answer = ctx
+                .run
+                .templates
+                .answer(question, &scope.shared())
+                .map_err(|error| error.words().to_owned())?;
             return self.require_known(answer);
         };
-        let done = self.work(ctx, scope, work, args).await.unwrap_or_else(|error| ActionResult::broken(&error));
+        let done = self
+            .work(ctx, scope, work, args)
+            .await
+            .unwrap_or_else(|error| ActionResult::broken(&error));
         if done.status == Status::Unknown {
             self.open.get_or_insert_with(|| done.message.clone().unwrap_or_default());
             self.changes.extend(done.changes);
@@ -133,14 +175,21 @@ impl PluginState {
         }
         let outcome = TaskOutcome::of(done, "result");
         // Omit values that are unknown at plan time. The plugin continues without them.
-        let entries = outcome.value.as_map().into_iter().flatten().filter(|(_, value)| value.first_unknown().is_none());
-        let value = Value::from(entries.map(|(name, value)| (name.clone(), value.clone())).collect::<Map>());
+        let entries = outcome
+            .value
+            .as_map()
+            .into_iter()
+            .flatten()
+            .filter(|(_, value)| value.first_unknown().is_none());
+        let value = Value::from(
+            entries.map(|(name, value)| (name.clone(), value.clone())).collect::<Map>(),
+        );
         self.changes.extend(outcome.changes);
         self.require_known(Some(value))
     }
 
-    /// Returns the value for the plugin and remembers it for redaction if it holds secrets. If it is known only after apply, marks the
-    /// task's result as unknown and fails.
+    /// Returns the value for the plugin and remembers it for redaction if it holds secrets. If it
+    /// is known only after apply, marks the task's result as unknown and fails.
     fn require_known(&mut self, value: Option<Value>) -> Result<Option<Value>, String> {
         let Some(value) = value else { return Ok(None) };
         if let Some(what) = value.first_unknown() {
@@ -152,9 +201,17 @@ impl PluginState {
     }
 
     /// Runs the action, module or shell command that the plugin asks for.
-    async fn work(&mut self, ctx: &TaskContext<'_>, scope: &HostScope, work: Work, mut args: Map) -> Result<ActionResult> {
+    async fn work(
+        &mut self,
+        ctx: &TaskContext<'_>,
+        scope: &HostScope,
+        work: Work,
+        mut args: Map,
+    ) -> Result<ActionResult> {
         match work {
-            Work::Action(name) => match library::action_among(&name, &ctx.inherited.collections()).filter(|_| !known_module(&name)) {
+            Work::Action(name) => match library::action_among(&name, &ctx.inherited.collections())
+                .filter(|_| !known_module(&name))
+            {
                 Some(plugin) => Box::pin(run_plugin(ctx, scope, plugin, args)).await,
                 None => act(ctx, scope, &name, args).await,
             },
@@ -169,7 +226,9 @@ impl PluginState {
                 }
                 act(ctx, scope, &name, args).await
             }
-            Work::Line if !changes_host(ctx, scope)? => Ok(ActionResult::unknown("asks the host by commands, which only apply runs")),
+            Work::Line if !changes_host(ctx, scope)? => {
+                Ok(ActionResult::unknown("asks the host by commands, which only apply runs"))
+            }
             Work::Line => {
                 // The plugin decides whether this command counts as a change.
                 let done = on_host(ctx, scope, "shell", args).await?;
@@ -178,30 +237,54 @@ impl PluginState {
         }
     }
 
-    /// Builds the task's result from the plugin's return value and the changes recorded. It is unknown if the plugin needed something known
-    /// only after apply.
-    fn end(self, ctx: &TaskContext<'_>, scope: &HostScope, name: &str, result: Result<Value>) -> Result<ActionResult> {
+    /// Builds the task's result from the plugin's return value and the changes recorded. It is
+    /// unknown if the plugin needed something known only after apply.
+    fn end(
+        self,
+        ctx: &TaskContext<'_>,
+        scope: &HostScope,
+        name: &str,
+        result: Result<Value>,
+    ) -> Result<ActionResult> {
         let anything = || vec![Change::new(Action::Run, "action", name)];
         if let Some(why) = self.open {
             let changes = if self.changes.is_empty() { anything() } else { self.changes };
             let done = ActionResult { changes, ..ActionResult::unknown(why) };
-            return Ok(if ctx.run.live && !changes_host(ctx, scope)? { without_unknown(done) } else { done });
+            return Ok(if ctx.run.live && !changes_host(ctx, scope)? {
+                without_unknown(done)
+            } else {
+                done
+            });
         }
         let mut returns = result?.as_map().cloned().unwrap_or_default();
         // As with modules, a non-zero exit code is a failure unless the plugin sets `failed`.
-        let fails = !returns.contains_key("failed") && returns.get("rc").and_then(Value::as_int).is_some_and(|code| code != 0);
-        let mut says = |entry: &str| returns.shift_remove(entry).is_some_and(|value| bool::from_value(&value).unwrap_or(false));
-        let (changed, failed, skipped, unreachable) = (says("changed"), fails || says("failed"), says("skipped"), says("unreachable"));
+        let fails = !returns.contains_key("failed")
+            && returns.get("rc").and_then(Value::as_int).is_some_and(|code| code != 0);
+        let mut says = |entry: &str| {
+            returns
+                .shift_remove(entry)
+                .is_some_and(|value| bool::from_value(&value).unwrap_or(false))
+        };
+        let (changed, failed, skipped, unreachable) =
+            (says("changed"), fails || says("failed"), says("skipped"), says("unreachable"));
         let message = returns.get("msg").map(ToString::to_string);
-        let done = ActionResult { message: message.filter(|_| failed || unreachable), ..ActionResult::ok(returns) };
+        let done = ActionResult {
+            message: message.filter(|_| failed || unreachable),
+            ..ActionResult::ok(returns)
+        };
         let status = match () {
             () if unreachable => Status::Unreachable,
             () if failed => Status::Failed,
             () if skipped => Status::Skipped,
             () => Status::Ok,
         };
-        let runs_in_background = ctx.number(ctx.task.background.as_ref(), "async", scope)?.is_some_and(|seconds| seconds > 0.0);
-        if runs_in_background && status == Status::Ok && !done.returns.contains_key("ansible_job_id") {
+        let runs_in_background = ctx
+            .number(ctx.task.background.as_ref(), "async", scope)?
+            .is_some_and(|seconds| seconds > 0.0);
+        if runs_in_background
+            && status == Status::Ok
+            && !done.returns.contains_key("ansible_job_id")
+        {
             return Ok(ActionResult::failed("No job id was returned by the async task"));
         }
         if !changed {

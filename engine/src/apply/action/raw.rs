@@ -15,9 +15,15 @@ use protocol::value::{Map, Value};
 use std::time::{Duration, Instant};
 
 /// `raw`: passes a command line unchanged to the host's shell.
-pub(crate) async fn raw(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Result<ActionResult> {
+pub(crate) async fn raw(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    args: &Map,
+) -> Result<ActionResult> {
     let Some(line) = args.get("_raw_params") else {
-        return Err(Box::new(Diagnostic::input("`raw` needs a command line").at(&ctx.task.action.place)));
+        return Err(Box::new(
+            Diagnostic::input("`raw` needs a command line").at(&ctx.task.action.place),
+        ));
     };
     if let Some(what) = line.first_unknown() {
         return Ok(ActionResult::unknown(format!("runs a line that depends on {what}")));
@@ -34,18 +40,25 @@ pub(crate) async fn raw(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) ->
         for name in ["rc", "stdout", "stderr"] {
             returns.insert(Value::str(name), Value::unknown(name));
         }
-        return Ok(ctx.without_unselected(ActionResult { changed: Changed::Yes, changes: vec![change], ..ActionResult::ok(returns) }));
+        return Ok(ctx.without_unselected(ActionResult {
+            changed: Changed::Yes,
+            changes: vec![change],
+            ..ActionResult::ok(returns)
+        }));
     }
     if let Some(refused) = ctx.refusal(scope, &change).await {
         return Ok(refused);
     }
     let target = target(ctx, scope)?;
-    let line = match args.get("executable").map(|v| v.reveal().to_string()).filter(|e| !e.is_empty()) {
-        Some(shell) => format!("{shell} -c {}", shell_quote(&line)),
-        None => line,
-    };
+    let line =
+        match args.get("executable").map(|v| v.reveal().to_string()).filter(|e| !e.is_empty()) {
+            Some(shell) => format!("{shell} -c {}", shell_quote(&line)),
+            None => line,
+        };
     let line = match folder(ctx, &target) {
-        Some(folder) => format!("cd {} 2>/dev/null; {line}", shell_quote(&folder.display().to_string())),
+        Some(folder) => {
+            format!("cd {} 2>/dev/null; {line}", shell_quote(&folder.display().to_string()))
+        }
         None => line,
     };
     let _slot = ctx.run.forks.acquire().await;
@@ -58,13 +71,22 @@ pub(crate) async fn raw(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) ->
     returns.insert("stdout".into(), protocol::byte_text::lossless(&output.stdout).into());
     returns.insert("stderr".into(), output.errors().into());
     covered.map(&mut returns);
-    let done = ActionResult { changed: Changed::Yes, changes: vec![change], delegate: target.delegate, ..ActionResult::ok(returns) };
+    let done = ActionResult {
+        changed: Changed::Yes,
+        changes: vec![change],
+        delegate: target.delegate,
+        ..ActionResult::ok(returns)
+    };
     Ok(match output.success() {
         true => done,
         false => {
             let mut done = done;
             done.returns.insert("msg".into(), "non-zero return code".into());
-            ActionResult { status: Status::Failed, message: Some(format!("the command exited with code {}", output.code)), ..done }
+            ActionResult {
+                status: Status::Failed,
+                message: Some(format!("the command exited with code {}", output.code)),
+                ..done
+            }
         }
     })
 }
@@ -75,13 +97,26 @@ fn shell_quote(text: &str) -> String {
 }
 
 /// `wait_for_connection`: waits until the host is reachable.
-pub(crate) async fn wait_for_connection(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Result<ActionResult> {
+pub(crate) async fn wait_for_connection(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    args: &Map,
+) -> Result<ActionResult> {
     const OPTIONS: [&str; 4] = ["timeout", "delay", "sleep", "connect_timeout"];
-    let strange: Vec<String> = args.keys().map(ToString::to_string).filter(|name| !OPTIONS.contains(&name.as_str())).collect();
+    let strange: Vec<String> = args
+        .keys()
+        .map(ToString::to_string)
+        .filter(|name| !OPTIONS.contains(&name.as_str()))
+        .collect();
     if !strange.is_empty() {
-        return Ok(ActionResult::failed(format!("Invalid options for wait_for_connection: {}", strange.join(","))));
+        return Ok(ActionResult::failed(format!(
+            "Invalid options for wait_for_connection: {}",
+            strange.join(",")
+        )));
     }
-    let number = |name: &str, default: f64| args.get(name).and_then(|v| f64::from_value(v).ok()).unwrap_or(default).max(0.0);
+    let number = |name: &str, default: f64| {
+        args.get(name).and_then(|v| f64::from_value(v).ok()).unwrap_or(default).max(0.0)
+    };
     if !ctx.run.live {
         return Ok(ActionResult::ok(Map::default()));
     }

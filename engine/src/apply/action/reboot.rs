@@ -16,7 +16,8 @@ use protocol::value::{Map, Value};
 use std::time::{Duration, Instant};
 
 const BOOT_ID_COMMAND: &str = "cat /proc/sys/kernel/random/boot_id";
-const DEFAULT_SEARCH_PATHS: [&str; 5] = ["/sbin", "/bin", "/usr/sbin", "/usr/bin", "/usr/local/sbin"];
+const DEFAULT_SEARCH_PATHS: [&str; 5] =
+    ["/sbin", "/bin", "/usr/sbin", "/usr/bin", "/usr/local/sbin"];
 /// The delay between connection attempts.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -37,12 +38,18 @@ struct RebootArgs {
 impl RebootArgs {
     /// Reads the arguments of `reboot`, with defaults for those that are missing.
     fn of(args: &Map) -> RebootArgs {
-        let text = |name: &str| args.get(name).filter(|v| !matches!(v, Value::Null)).map(|v| v.reveal().to_string());
+        let text = |name: &str| {
+            args.get(name).filter(|v| !matches!(v, Value::Null)).map(|v| v.reveal().to_string())
+        };
         let seconds = |names: [&str; 2]| {
-            let given = names.iter().find_map(|name| args.get(*name).and_then(|v| i64::from_value(v).ok()));
+            let given =
+                names.iter().find_map(|name| args.get(*name).and_then(|v| i64::from_value(v).ok()));
             given.map(|n| n.max(0).unsigned_abs())
         };
-        let search = args.get("search_paths").and_then(|v| Vec::<String>::from_value(v).ok()).filter(|paths| !paths.is_empty());
+        let search = args
+            .get("search_paths")
+            .and_then(|v| Vec::<String>::from_value(v).ok())
+            .filter(|paths| !paths.is_empty());
         RebootArgs {
             boot_id: text("boot_time_command").unwrap_or_else(|| BOOT_ID_COMMAND.to_string()),
             test: text("test_command").unwrap_or_else(|| "whoami".to_string()),
@@ -52,11 +59,14 @@ impl RebootArgs {
             before: seconds(["pre_reboot_delay", "pre_reboot_delay_sec"]).unwrap_or(0),
             after: seconds(["post_reboot_delay", "post_reboot_delay_sec"]).unwrap_or(0),
             connect: seconds(["connect_timeout", "connect_timeout_sec"]).map(Duration::from_secs),
-            limit: Duration::from_secs(seconds(["reboot_timeout", "reboot_timeout_sec"]).unwrap_or(600)),
+            limit: Duration::from_secs(
+                seconds(["reboot_timeout", "reboot_timeout_sec"]).unwrap_or(600),
+            ),
         }
     }
 
-    /// Returns the connection used to poll the rebooting host: `usual`, with the task's `connect_timeout` as its SSH timeout.
+    /// Returns the connection used to poll the rebooting host: `usual`, with the task's
+    /// `connect_timeout` as its SSH timeout.
     fn way(&self, usual: &Connection) -> Connection {
         let mut way = usual.clone();
         if let (Some(time), Some(ssh)) = (self.connect, way.kind.ssh_mut()) {
@@ -84,12 +94,17 @@ impl RebootArgs {
 }
 
 /// Reboots the task's host.
-pub(crate) async fn reboot(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Result<ActionResult> {
+pub(crate) async fn reboot(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    args: &Map,
+) -> Result<ActionResult> {
     let wanted = RebootArgs::of(args);
     let change = Change::new(Action::Run, "host", "reboot");
     let (target, step) = (target(ctx, scope)?, journal::step(ctx, scope, "reboot", args)?);
     if let Some(response) = journal::resumed_result(ctx, &target, step.as_deref()).await {
-        let returns = Map::from_iter([("rebooted".into(), true.into()), ("elapsed".into(), 0.into())]);
+        let returns =
+            Map::from_iter([("rebooted".into(), true.into()), ("elapsed".into(), 0.into())]);
         return Ok(ActionResult {
             changed: Changed::Yes,
             earlier: response.earlier,
@@ -101,30 +116,52 @@ pub(crate) async fn reboot(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map)
         let mut returns = Map::default();
         returns.insert("rebooted".into(), true.into());
         returns.insert("elapsed".into(), 0.into());
-        return Ok(ctx.without_unselected(ActionResult { changed: Changed::Yes, changes: vec![change], ..ActionResult::ok(returns) }));
+        return Ok(ctx.without_unselected(ActionResult {
+            changed: Changed::Yes,
+            changes: vec![change],
+            ..ActionResult::ok(returns)
+        }));
     }
     if matches!(target.connection.kind, ConnectionKind::Local) {
-        return Ok(failed("Running reboot with local connection would reboot the control node.", None));
+        return Ok(failed(
+            "Running reboot with local connection would reboot the control node.",
+            None,
+        ));
     }
     if let Some(refused) = ctx.refusal(scope, &change).await {
         return Ok(refused);
     }
     let started = Instant::now();
     let slot = ctx.run.forks.acquire().await;
-    let first = ctx.run.remotes.raw(&target.connection, target.user.as_ref(), &wanted.boot_id).await?;
+    let first =
+        ctx.run.remotes.raw(&target.connection, target.user.as_ref(), &wanted.boot_id).await?;
     if !first.success() {
         let said = format!("{}{}", first.text(), first.errors());
-        return Ok(failed(&format!("reboot: failed to get host boot time info, rc: {}, {}", first.code, said.trim()), Some(started)));
+        return Ok(failed(
+            &format!(
+                "reboot: failed to get host boot time info, rc: {}, {}",
+                first.code,
+                said.trim()
+            ),
+            Some(started),
+        ));
     }
     // The connection may drop before the response arrives. The boot ID shows whether the host has
     // rebooted.
-    if let Ok(output) = ctx.run.remotes.raw(&target.connection, target.user.as_ref(), &wanted.line()).await {
+    if let Ok(output) =
+        ctx.run.remotes.raw(&target.connection, target.user.as_ref(), &wanted.line()).await
+    {
         if output.code == 127 && wanted.command.is_none() {
-            let message = format!("Unable to find command \"shutdown\" in search paths: {:?}", wanted.search);
+            let message =
+                format!("Unable to find command \"shutdown\" in search paths: {:?}", wanted.search);
             return Ok(failed(&message, Some(started)));
         }
         if !output.success() && !output.errors().is_empty() && output.code != 255 {
-            let message = format!("Reboot command failed. Error was: '{}, {}'", output.text().trim(), output.errors().trim());
+            let message = format!(
+                "Reboot command failed. Error was: '{}, {}'",
+                output.text().trim(),
+                output.errors().trim()
+            );
             return Ok(failed(&message, Some(started)));
         }
     }
@@ -134,11 +171,17 @@ pub(crate) async fn reboot(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map)
     let before = first.text().trim().to_string();
     let anew = |said: &str| said.trim() != before;
     if !poll_until_success(ctx, &target, &way, &wanted, &wanted.boot_id, anew).await {
-        let message = format!("Timed out waiting for last boot time check (timeout={})", wanted.limit.as_secs());
+        let message = format!(
+            "Timed out waiting for last boot time check (timeout={})",
+            wanted.limit.as_secs()
+        );
         return Ok(failed(&message, Some(started)));
     }
     if !poll_until_success(ctx, &target, &way, &wanted, &wanted.test, |_| true).await {
-        let message = format!("Timed out waiting for post-reboot test command (timeout={})", wanted.limit.as_secs());
+        let message = format!(
+            "Timed out waiting for post-reboot test command (timeout={})",
+            wanted.limit.as_secs()
+        );
         return Ok(failed(&message, Some(started)));
     }
     if way != target.connection {
@@ -149,10 +192,16 @@ pub(crate) async fn reboot(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map)
     let mut returns = Map::default();
     returns.insert("rebooted".into(), true.into());
     returns.insert("elapsed".into(), Value::Int(started.elapsed().as_secs() as i64));
-    Ok(ActionResult { changed: Changed::Yes, changes: vec![change], delegate: target.delegate, ..ActionResult::ok(returns) })
+    Ok(ActionResult {
+        changed: Changed::Yes,
+        changes: vec![change],
+        delegate: target.delegate,
+        ..ActionResult::ok(returns)
+    })
 }
 
-/// Reconnects and runs `line` until it succeeds with stdout that `good` accepts. Returns false once `reboot_timeout` has passed.
+/// Reconnects and runs `line` until it succeeds with stdout that `good` accepts. Returns false once
+/// `reboot_timeout` has passed.
 async fn poll_until_success(
     ctx: &TaskContext<'_>,
     target: &Target,
@@ -165,7 +214,8 @@ async fn poll_until_success(
     while started.elapsed() < wanted.limit {
         ctx.run.remotes.reset(way).await;
         let answer = ctx.run.remotes.raw(way, target.user.as_ref(), line);
-        if let Ok(Ok(output)) = tokio::time::timeout(wanted.limit.saturating_sub(started.elapsed()), answer).await
+        if let Ok(Ok(output)) =
+            tokio::time::timeout(wanted.limit.saturating_sub(started.elapsed()), answer).await
             && output.success()
             && good(&output.text())
         {
@@ -184,7 +234,11 @@ fn failed(message: &str, started: Option<Instant>) -> ActionResult {
         returns.insert("elapsed".into(), Value::Int(started.elapsed().as_secs() as i64));
     }
     returns.insert("msg".into(), message.into());
-    ActionResult { status: Status::Failed, message: Some(message.to_string()), ..ActionResult::ok(returns) }
+    ActionResult {
+        status: Status::Failed,
+        message: Some(message.to_string()),
+        ..ActionResult::ok(returns)
+    }
 }
 
 #[cfg(test)]
@@ -197,18 +251,26 @@ mod tests {
 
     #[test]
     fn lines_that_reboot() {
-        let usual = wanted(serde_json::json!({"msg": "it's time", "pre_reboot_delay": 150, "search_paths": ["/lib/molly-guard", "/sbin"]}));
+        let usual = wanted(
+            serde_json::json!({"msg": "it's time", "pre_reboot_delay": 150, "search_paths": ["/lib/molly-guard", "/sbin"]}),
+        );
         assert_eq!(
             usual.line(),
             r#"for d in /lib/molly-guard /sbin; do if [ -x "$d/shutdown" ]; then exec "$d/shutdown" -r +2 'it'\''s time'; fi; done; exit 127"#
         );
-        assert_eq!(wanted(serde_json::json!({"reboot_command": "launchctl reboot userspace"})).line(), "launchctl reboot userspace");
+        assert_eq!(
+            wanted(serde_json::json!({"reboot_command": "launchctl reboot userspace"})).line(),
+            "launchctl reboot userspace"
+        );
     }
 
     #[test]
     fn defaults_are_as_documented() {
         let usual = wanted(serde_json::json!({}));
-        assert_eq!((usual.limit, usual.test.as_str(), usual.boot_id.as_str()), (Duration::from_secs(600), "whoami", BOOT_ID_COMMAND));
+        assert_eq!(
+            (usual.limit, usual.test.as_str(), usual.boot_id.as_str()),
+            (Duration::from_secs(600), "whoami", BOOT_ID_COMMAND)
+        );
     }
 
     #[test]
@@ -226,6 +288,8 @@ mod tests {
         let usual = Connection { host: "web".into(), kind: ConnectionKind::Ssh(ssh) };
         assert_eq!(wanted(serde_json::json!({})).way(&usual), usual);
         let way = wanted(serde_json::json!({"connect_timeout": 3})).way(&usual);
-        assert!(matches!(way.kind, ConnectionKind::Ssh(ssh) if ssh.timeout == Duration::from_secs(3)));
+        assert!(
+            matches!(way.kind, ConnectionKind::Ssh(ssh) if ssh.timeout == Duration::from_secs(3))
+        );
     }
 }

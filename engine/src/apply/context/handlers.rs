@@ -20,8 +20,11 @@ impl TaskContext<'_> {
         if let Some(node) = self.task.notify.as_ref().or(self.inherited.notify.last()) {
             let value = self.run.templates.value(node, &scope.shared())?;
             match value.as_list() {
-                _ if value.first_unknown().is_some() || value.as_str() == Some(language::template::OMIT) => {}
-                Some(list) => names.extend(list.iter().map(|v| (v.reveal().to_string(), node.clone()))),
+                _ if value.first_unknown().is_some()
+                    || value.as_str() == Some(language::template::OMIT) => {}
+                Some(list) => {
+                    names.extend(list.iter().map(|v| (v.reveal().to_string(), node.clone())))
+                }
                 None => names.push((value.reveal().to_string(), node.clone())),
             }
         }
@@ -30,7 +33,9 @@ impl TaskContext<'_> {
 
     /// Returns true if every handler that the task may notify exists.
     pub(crate) fn handlers_exist(&self) -> bool {
-        let found = |names: Vec<(String, Node)>| names.iter().all(|(name, _)| !self.batch.handlers_called(self.run, name).is_empty());
+        let found = |names: Vec<(String, Node)>| {
+            names.iter().all(|(name, _)| !self.batch.handlers_called(self.run, name).is_empty())
+        };
         !self.may_notify() || self.notified(&self.scope).is_ok_and(found)
     }
 
@@ -38,7 +43,11 @@ impl TaskContext<'_> {
     /// that they still run if the connection drops. `is_written` is true if the host also records
     /// the step in its journal.
     pub(crate) fn owed_handlers(&self, scope: &HostScope, is_written: bool) -> Vec<PendingHandler> {
-        let changes_nothing = self.task.changed_when.as_ref().is_some_and(|node| matches!(node.data(), Data::Bool(false)));
+        let changes_nothing = self
+            .task
+            .changed_when
+            .as_ref()
+            .is_some_and(|node| matches!(node.data(), Data::Bool(false)));
         if !self.run.live || !self.run.settings.remembers || changes_nothing {
             return Vec::new();
         }
@@ -46,8 +55,12 @@ impl TaskContext<'_> {
         // before then, that notification is lost.
         let names = self.notified(scope).unwrap_or_default().into_iter().map(|(name, _)| name);
         let run = if is_written { self.run.written_run() } else { "" };
-        let owed =
-            |handler| PendingHandler { host: self.host.to_string(), play: self.batch.instance.name.clone(), handler, run: run.to_owned() };
+        let owed = |handler| PendingHandler {
+            host: self.host.to_string(),
+            play: self.batch.instance.name.clone(),
+            handler,
+            run: run.to_owned(),
+        };
         names.map(owed).collect()
     }
 }

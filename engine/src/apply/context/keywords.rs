@@ -26,16 +26,22 @@ impl TaskContext<'_> {
         self.flag_within(&self.scope, keyword, setting)
     }
 
-    /// Evaluates a boolean keyword in `scope`, with `setting` as the default. `ignore_errors` and `ignore_unreachable` count as true if
-    /// they are known only after apply.
+    /// Evaluates a boolean keyword in `scope`, with `setting` as the default. `ignore_errors` and
+    /// `ignore_unreachable` count as true if they are known only after apply.
     fn flag_within(&self, scope: &HostScope, keyword: &str, setting: bool) -> Result<bool> {
         let given = match self.given(keyword, scope) {
             // A value that is unknown at plan time must not cause a failure.
-            Err(error) if error.kind == Kind::Unknown && matches!(keyword, "ignore_errors" | "ignore_unreachable") => return Ok(true),
+            Err(error)
+                if error.kind == Kind::Unknown
+                    && matches!(keyword, "ignore_errors" | "ignore_unreachable") =>
+            {
+                return Ok(true);
+            }
             given => given?,
         };
         let Some((value, node)) = given else { return Ok(setting) };
-        bool::from_value(&value).map_err(|why| Box::new(unconvertible(keyword, "bool", &value, &why).at(node.place())))
+        bool::from_value(&value)
+            .map_err(|why| Box::new(unconvertible(keyword, "bool", &value, &why).at(node.place())))
     }
 
     /// Evaluates `no_log` for one loop item. If it cannot be evaluated, the result is hidden.
@@ -46,10 +52,13 @@ impl TaskContext<'_> {
             Err(error) => {
                 // Do not warn about a speculative evaluation, which will be repeated, or about a
                 // value known only after apply.
-                let is_wrong = error.kind != Kind::Unknown && scope.pending.as_ref().is_none_or(|pending| pending.is_valid());
+                let is_wrong = error.kind != Kind::Unknown
+                    && scope.pending.as_ref().is_none_or(|pending| pending.is_valid());
                 if let Some(node) = self.inherited.nearest("no_log").filter(|_| is_wrong) {
                     // Omit the error, because it may quote the data that should be hidden.
-                    let warning = Diagnostic::input("`no_log` cannot be evaluated here, so all that comes of the task is hidden");
+                    let warning = Diagnostic::input(
+                        "`no_log` cannot be evaluated here, so all that comes of the task is hidden",
+                    );
                     self.run.compiler.loader.warn(warning.at(node.place()));
                 }
                 true
@@ -65,8 +74,8 @@ impl TaskContext<'_> {
         })
     }
 
-    /// Returns the rendered innermost value of a keyword with its node, or `None` if it is unset or null. `omit` defers to the enclosing
-    /// block.
+    /// Returns the rendered innermost value of a keyword with its node, or `None` if it is unset or
+    /// null. `omit` defers to the enclosing block.
     pub(crate) fn given(&self, keyword: &str, scope: &HostScope) -> Result<Option<(Value, &Node)>> {
         for node in self.inherited.others.get(keyword).into_iter().flatten().rev() {
             let value = self.keyword(node, keyword, scope)?;
@@ -88,15 +97,26 @@ impl TaskContext<'_> {
     }
 
     /// The value of a numeric keyword.
-    pub(crate) fn number(&self, node: Option<&Node>, name: &str, scope: &HostScope) -> Result<Option<f64>> {
+    pub(crate) fn number(
+        &self,
+        node: Option<&Node>,
+        name: &str,
+        scope: &HostScope,
+    ) -> Result<Option<f64>> {
         let Some(node) = node else { return Ok(None) };
         let value = self.keyword(node, name, scope)?;
-        f64::from_value(&value).map(Some).map_err(|why| Box::new(unconvertible(name, "float", &value, &why).at(node.place())))
+        f64::from_value(&value)
+            .map(Some)
+            .map_err(|why| Box::new(unconvertible(name, "float", &value, &why).at(node.place())))
     }
 
     /// Evaluates conditions that must all be true. Returns `False` with the source of the first
     /// false one, otherwise `Unknown` with the source of the first unknown one, otherwise `True`.
-    pub(crate) fn holds(&self, conditions: &[Node], scope: &HostScope) -> Result<(Condition, Option<String>)> {
+    pub(crate) fn holds(
+        &self,
+        conditions: &[Node],
+        scope: &HostScope,
+    ) -> Result<(Condition, Option<String>)> {
         let shared = scope.shared();
         let mut open = None;
         for node in conditions {
@@ -114,12 +134,21 @@ impl TaskContext<'_> {
 
     /// The task's `timeout`.
     pub(crate) fn time_limit(&self, scope: &HostScope) -> Result<Option<Duration>> {
-        let Some((value, node)) = self.given("timeout", scope)? else { return Ok(self.run.more.task_timeout) };
+        let Some((value, node)) = self.given("timeout", scope)? else {
+            return Ok(self.run.more.task_timeout);
+        };
         let seconds = i64::from_value(&value);
-        let seconds = seconds.map_err(|why| Box::new(Diagnostic::input(format!("`timeout` {why}")).at(node.place())))?;
+        let seconds = seconds.map_err(|why| {
+            Box::new(Diagnostic::input(format!("`timeout` {why}")).at(node.place()))
+        })?;
         if !(0..=100_000_000).contains(&seconds) {
-            let error = Diagnostic::input(format!("`timeout` must be between 0 and 100000000, not {seconds}")).at(node.place());
-            return Err(Box::new(error.said(format!("Timeout {seconds} is invalid, it must be between 0 and 100000000."))));
+            let error = Diagnostic::input(format!(
+                "`timeout` must be between 0 and 100000000, not {seconds}"
+            ))
+            .at(node.place());
+            return Err(Box::new(error.said(format!(
+                "Timeout {seconds} is invalid, it must be between 0 and 100000000."
+            ))));
         }
         Ok(Some(Duration::from_secs(seconds.unsigned_abs())).filter(|limit| !limit.is_zero()))
     }
@@ -132,7 +161,12 @@ pub(crate) fn conditions_of(node: &Node) -> Vec<Node> {
 
 /// Builds the error for a keyword value of the wrong type. `kind` is the Python name of the
 /// expected type.
-pub(crate) fn unconvertible(keyword: &str, kind: &str, value: &Value, why: &impl std::fmt::Display) -> Diagnostic {
+pub(crate) fn unconvertible(
+    keyword: &str,
+    kind: &str,
+    value: &Value,
+    why: &impl std::fmt::Display,
+) -> Diagnostic {
     let shown = match value {
         Value::Str(text) => python_quoted(text),
         other => other.to_string(),

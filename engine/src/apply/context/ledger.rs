@@ -20,20 +20,31 @@ impl TaskContext<'_> {
     /// Records a loop item that was skipped while other items ran.
     pub(crate) fn note_skipped_item(&self, item: &Value) {
         if self.run.tracks_skipped_tasks() && !self.name.handler {
-            self.run.progress.pass_item(self.host, self.task, &self.name, &item.redacted().to_string());
+            self.run.progress.pass_item(
+                self.host,
+                self.task,
+                &self.name,
+                &item.redacted().to_string(),
+            );
         }
     }
 
     /// Returns the ID under which the host stores the data needed to undo a lockout, or `None` if
     /// the task is not guarded.
-    pub(crate) fn access(&self, scope: &HostScope, connection: &Connection) -> Result<Option<String>> {
+    pub(crate) fn access(
+        &self,
+        scope: &HostScope,
+        connection: &Connection,
+    ) -> Result<Option<String>> {
         let Some(id) = self.run.access(connection) else { return Ok(None) };
         let value = match scope.lookup(ALLOW_LOCKOUT) {
             Some(Binding::Value(value)) => value,
             Some(Binding::Source(node)) => self.run.templates.value(&node, &scope.shared())?,
             _ => return Ok(Some(id)),
         };
-        if !bool::from_value(&value).map_err(|why| Box::new(Diagnostic::input(format!("`{ALLOW_LOCKOUT}` {why}"))))? {
+        if !bool::from_value(&value)
+            .map_err(|why| Box::new(Diagnostic::input(format!("`{ALLOW_LOCKOUT}` {why}"))))?
+        {
             return Ok(Some(id));
         }
         self.run.access_changes.allow_lockout(&connection.host);

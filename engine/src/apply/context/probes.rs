@@ -1,4 +1,5 @@
-//! Tracks the requests that a task sends before its turn. The agent refuses such a probe if it would change anything.
+//! Tracks the requests that a task sends before its turn. The agent refuses such a probe if it
+//! would change anything.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use tokio::sync::Notify;
@@ -28,7 +29,8 @@ impl Probes {
         self.any_sent.load(Ordering::Relaxed)
     }
 
-    /// Waits for the responses to all probes. Returns false if one was refused, so that the whole task has to run again.
+    /// Waits for the responses to all probes. Returns false if one was refused, so that the whole
+    /// task has to run again.
     pub(crate) async fn all_passed(&self) -> bool {
         while self.unanswered.load(Ordering::Relaxed) > 0 {
             self.answered.notified().await;

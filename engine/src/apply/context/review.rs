@@ -42,7 +42,8 @@ impl TaskContext<'_> {
         redactor: Arc<Redactor>,
         attempt: impl Future<Output = T>,
     ) -> T {
-        let is_unrestricted = self.reviewer(scope).is_some_and(|reviewer| reviewer.review().allows_subject(&subject));
+        let is_unrestricted =
+            self.reviewer(scope).is_some_and(|reviewer| reviewer.review().allows_subject(&subject));
         ATTEMPT.scope(Attempt { subject, is_unrestricted, redactor }, attempt).await
     }
 
@@ -56,11 +57,13 @@ impl TaskContext<'_> {
             reviewer.redactors.push(attempt.redactor);
         }
         reviewer.hidden = scope.hidden;
-        reviewer.may_not_report = self.task.changed_when.is_some() || short_name(&self.task.action.module) == "tempfile";
+        reviewer.may_not_report =
+            self.task.changed_when.is_some() || short_name(&self.task.action.module) == "tempfile";
         Some(reviewer)
     }
 
-    /// Checks a change that the controller is about to make itself. Returns the task's result if the change is refused.
+    /// Checks a change that the controller is about to make itself. Returns the task's result if
+    /// the change is refused.
     pub(crate) async fn refusal(&self, scope: &HostScope, change: &Change) -> Option<ActionResult> {
         let is_approved = self.reviewer(scope)?.approve(vec![change.clone()]).await;
         (!is_approved).then(|| ActionResult::failed(REFUSED))

@@ -27,15 +27,31 @@ impl Run {
         let ledgers = self.read_ledgers(hosts).await;
         let mut all = Vec::new();
         for (host, kept) in ledgers {
-            let mut disturbed = Disturbed { host: host.clone(), changes: Vec::new(), troubles: Vec::new() };
-            for UserLedger { content: kept, login: (connection, user), .. } in kept.into_iter().flat_map(|ledgers| ledgers.users) {
+            let mut disturbed =
+                Disturbed { host: host.clone(), changes: Vec::new(), troubles: Vec::new() };
+            for UserLedger { content: kept, login: (connection, user), .. } in
+                kept.into_iter().flat_map(|ledgers| ledgers.users)
+            {
                 let is_own = |task: &&protocol::ledger::Task| {
-                    task.host == host && task.dropped.is_none() && self.settings.project.as_ref() == Some(&task.project)
+                    task.host == host
+                        && task.dropped.is_none()
+                        && self.settings.project.as_ref() == Some(&task.project)
                 };
                 // Process the newest task first, so that its dependencies still exist.
                 for task in kept.ledger.tasks.iter().filter(is_own).rev() {
-                    let args: Map = task.args.as_ref().map(Value::from_json).and_then(|args| args.as_map().cloned()).unwrap_or_default();
-                    let undo = Undo { task: task.clone(), files: Vec::new(), packages: false, others: Vec::new(), disturbs: true };
+                    let args: Map = task
+                        .args
+                        .as_ref()
+                        .map(Value::from_json)
+                        .and_then(|args| args.as_map().cloned())
+                        .unwrap_or_default();
+                    let undo = Undo {
+                        task: task.clone(),
+                        files: Vec::new(),
+                        packages: false,
+                        others: Vec::new(),
+                        disturbs: true,
+                    };
                     let request = Request {
                         id: self.request_id(),
                         module: task.module.clone(),
@@ -50,7 +66,9 @@ impl Run {
                             let done = performed(response, None);
                             disturbed.changes.extend(done.changes);
                             let failed = done.message.filter(|_| done.status == Status::Failed);
-                            disturbed.troubles.extend(failed.map(|why| format!("{}: {why}", task.name)));
+                            disturbed
+                                .troubles
+                                .extend(failed.map(|why| format!("{}: {why}", task.name)));
                         }
                         Err(error) => disturbed.troubles.push(error.summary.clone()),
                     }

@@ -66,21 +66,34 @@ struct HostDrift {
 impl Run {
     /// Reports each host's drift as plan events, except for ignored resources. Returns the number
     /// of tasks that could not be compared, and the hosts whose drift status is unknown.
-    pub async fn drift(&self, hosts: &[String], project: Option<&str>, ignored: &[Named]) -> (usize, Vec<UnknownDrift>) {
+    pub async fn drift(
+        &self,
+        hosts: &[String],
+        project: Option<&str>,
+        ignored: &[Named],
+    ) -> (usize, Vec<UnknownDrift>) {
         let gaps = self.check_drift(hosts, project, ignored).await;
         (gaps.unchecked.len(), gaps.unknown_hosts)
     }
 
     /// Like `drift`, but lists the tasks that were not compared.
-    pub(crate) async fn check_drift(&self, hosts: &[String], project: Option<&str>, ignored: &[Named]) -> DriftGaps {
+    pub(crate) async fn check_drift(
+        &self,
+        hosts: &[String],
+        project: Option<&str>,
+        ignored: &[Named],
+    ) -> DriftGaps {
         let ask = async |(host, ledgers): (String, Result<HostLedgers>)| match ledgers {
             Ok(ledgers) => (host, self.drift_of(ledgers, project).await),
             Err(error) => (host, Err(error)),
         };
-        let mut answers = futures::future::join_all(self.read_ledgers(hosts).await.into_iter().map(ask)).await;
+        let mut answers =
+            futures::future::join_all(self.read_ledgers(hosts).await.into_iter().map(ask)).await;
         let mut gaps = DriftGaps::default();
         answers.retain(|(host, answer)| {
-            let is_known = answer.as_ref().map_or(true, |drift| drift.reports.iter().any(|report| report.is_known));
+            let is_known = answer
+                .as_ref()
+                .map_or(true, |drift| drift.reports.iter().any(|report| report.is_known));
             let why = match answer {
                 Err(_) => Some(UnknownDriftReason::Failed),
                 Ok(drift) if drift.lacks_root => Some(UnknownDriftReason::Unread),
@@ -90,11 +103,19 @@ impl Run {
             is_known
         });
         let hosts = answers.iter().map(|(host, _)| host.clone()).collect();
-        self.observer.observe(&Event::PlayStarted { play: "drift".into(), hosts, free: false, checks: true, wave: None });
+        self.observer.observe(&Event::PlayStarted {
+            play: "drift".into(),
+            hosts,
+            free: false,
+            checks: true,
+            wave: None,
+        });
         let warnings = GroupedWarnings::default();
         for (host, answer) in answers {
             match answer {
-                Ok(drift) => gaps.unchecked.extend(self.report_drift(&host, drift, ignored, &warnings)),
+                Ok(drift) => {
+                    gaps.unchecked.extend(self.report_drift(&host, drift, ignored, &warnings))
+                }
                 Err(error) => self.report_unread_ledger(&host, &error),
             }
         }
@@ -105,10 +126,14 @@ impl Run {
     async fn drift_of(&self, ledgers: HostLedgers, project: Option<&str>) -> Result<HostDrift> {
         let query = Query::Drift(ledgers.recorded_name.clone(), project.map(str::to_owned));
         let recorded = ledgers.users.iter().flat_map(|user| &user.summary.users);
-        let users: Vec<&String> =
-            recorded.filter(|(own, _)| project.is_none_or(|name| name == *own)).flat_map(|(_, users)| users).collect();
+        let users: Vec<&String> = recorded
+            .filter(|(own, _)| project.is_none_or(|name| name == *own))
+            .flat_map(|(_, users)| users)
+            .collect();
         let mut drift = HostDrift { lacks_root: ledgers.lacks_root(), ..HostDrift::default() };
-        drift.unrecorded_users.extend(ledgers.unread_users.iter().filter(|user| users.contains(user)).cloned());
+        drift
+            .unrecorded_users
+            .extend(ledgers.unread_users.iter().filter(|user| users.contains(user)).cloned());
         for user in &ledgers.users {
             let report: DriftReport = self.query(&user.login, &query).await?;
             if !report.is_known && users.contains(&&user.content.user) {
@@ -120,11 +145,23 @@ impl Run {
     }
 
     /// Emits the events for one host and returns the tasks that were not checked.
-    fn report_drift(&self, host: &str, drift: HostDrift, ignored: &[Named], warnings: &GroupedWarnings) -> Vec<Unchecked> {
-        let is_reported = |change: &Change| !ignored.iter().any(|rule| rule.covers(&change.kind, &change.name));
-        let unchecked = |task: String, reason: String| Unchecked { host: host.to_owned(), task, reason };
-        let of_user =
-            |user: &String| unchecked(format!("the tasks that ran as {user}"), "that user's ledger is missing or unreadable".into());
+    fn report_drift(
+        &self,
+        host: &str,
+        drift: HostDrift,
+        ignored: &[Named],
+        warnings: &GroupedWarnings,
+    ) -> Vec<Unchecked> {
+        let is_reported =
+            |change: &Change| !ignored.iter().any(|rule| rule.covers(&change.kind, &change.name));
+        let unchecked =
+            |task: String, reason: String| Unchecked { host: host.to_owned(), task, reason };
+        let of_user = |user: &String| {
+            unchecked(
+                format!("the tasks that ran as {user}"),
+                "that user's ledger is missing or unreadable".into(),
+            )
+        };
         let mut all: Vec<Unchecked> = drift.unrecorded_users.iter().map(of_user).collect();
         for report in drift.reports {
             let redactor = Redactor::of_names(&report.secrets);
@@ -136,12 +173,25 @@ impl Run {
             for PendingHandler { handler, play, .. } in report.pending_handlers {
                 let change = Change::new(Action::Run, PENDING_HANDLER, &*handler);
                 if is_reported(&change) {
-                    let name = recorded_task_name("notified by an apply that did not run it", PENDING_HANDLER, &play, &handler, true);
-                    let result = TaskResult { changes: vec![change], changed: Changed::Yes, ..TaskResult::plain(Status::Ok, None) };
+                    let name = recorded_task_name(
+                        "notified by an apply that did not run it",
+                        PENDING_HANDLER,
+                        &play,
+                        &handler,
+                        true,
+                    );
+                    let result = TaskResult {
+                        changes: vec![change],
+                        changed: Changed::Yes,
+                        ..TaskResult::plain(Status::Ok, None)
+                    };
                     report_result(self, name, host, result);
                 }
             }
-            report.conflicts.iter().for_each(|conflict| warnings.add(host, redactor.text(conflict)));
+            report
+                .conflicts
+                .iter()
+                .for_each(|conflict| warnings.add(host, redactor.text(conflict)));
             all.extend(report.unchecked.into_iter().map(|task| unchecked(task.name, task.reason)));
         }
         all
@@ -149,8 +199,15 @@ impl Run {
 
     fn report_task_drift(&self, host: &str, drift: TaskDrift, redactor: &Redactor) {
         let TaskDrift { task, project, applied, changes, failure, .. } = drift;
-        let applied = applied.map(|(when, by)| format!("applied {when} by {by}, ")).unwrap_or_default();
-        let name = recorded_task_name(&format!("{}: {applied}{project}", task.name), &task.module, &task.place, &task.identity, true);
+        let applied =
+            applied.map(|(when, by)| format!("applied {when} by {by}, ")).unwrap_or_default();
+        let name = recorded_task_name(
+            &format!("{}: {applied}{project}", task.name),
+            &task.module,
+            &task.place,
+            &task.identity,
+            true,
+        );
         let changed = if changes.is_empty() { Changed::No } else { Changed::Yes };
         let result = match failure {
             Some(failure) => {
@@ -172,9 +229,17 @@ impl Run {
             _ => (HostExit::Unreachable, Status::Unreachable),
         };
         self.progress.leave(host, exit);
-        self.progress.count(host, |counts| if exit == HostExit::Failed { counts.failed += 1 } else { counts.unreachable += 1 });
+        self.progress.count(host, |counts| {
+            if exit == HostExit::Failed { counts.failed += 1 } else { counts.unreachable += 1 }
+        });
         let (problem, hint) = (Some(Arc::new(error.clone())), error.hints.first().cloned());
-        let result = TaskResult { problem, hint, ..TaskResult::plain(status, Some(error.summary.clone())) };
-        report_result(self, recorded_task_name("read the ledger", "ledger", host, "", true), host, result);
+        let result =
+            TaskResult { problem, hint, ..TaskResult::plain(status, Some(error.summary.clone())) };
+        report_result(
+            self,
+            recorded_task_name("read the ledger", "ledger", host, "", true),
+            host,
+            result,
+        );
     }
 }

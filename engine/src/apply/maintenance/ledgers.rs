@@ -34,27 +34,47 @@ impl HostLedgers {
 impl Run {
     /// Returns each host's ledgers, or the error that prevented reading them.
     pub async fn ledgers(&self, hosts: &[String]) -> Vec<(String, Result<Vec<HostLedger>>)> {
-        let contents = |ledgers: HostLedgers| ledgers.users.into_iter().map(|user| user.content).collect();
-        self.read_ledgers(hosts).await.into_iter().map(|(host, ledgers)| (host, ledgers.map(contents))).collect()
+        let contents =
+            |ledgers: HostLedgers| ledgers.users.into_iter().map(|user| user.content).collect();
+        self.read_ledgers(hosts)
+            .await
+            .into_iter()
+            .map(|(host, ledgers)| (host, ledgers.map(contents)))
+            .collect()
     }
 
     /// Reads the ledgers of hosts concurrently. Entries under a host's former name are treated as
     /// its own. Warns about such entries, and if root's ledger was not read.
-    pub(crate) async fn read_ledgers(&self, hosts: &[String]) -> Vec<(String, Result<HostLedgers>)> {
-        let mut all = futures::future::join_all(hosts.iter().map(async |host| (host.clone(), self.ledgers_of(host).await))).await;
-        for (host, ledgers) in all.iter_mut().filter_map(|(host, ledgers)| Some((host, ledgers.as_mut().ok()?))) {
-            let mut contents: Vec<&mut Ledger> = ledgers.users.iter_mut().map(|user| &mut user.content.ledger).collect();
+    pub(crate) async fn read_ledgers(
+        &self,
+        hosts: &[String],
+    ) -> Vec<(String, Result<HostLedgers>)> {
+        let mut all = futures::future::join_all(
+            hosts.iter().map(async |host| (host.clone(), self.ledgers_of(host).await)),
+        )
+        .await;
+        for (host, ledgers) in
+            all.iter_mut().filter_map(|(host, ledgers)| Some((host, ledgers.as_mut().ok()?)))
+        {
+            let mut contents: Vec<&mut Ledger> =
+                ledgers.users.iter_mut().map(|user| &mut user.content.ledger).collect();
             let former = recognised(&mut contents, host, &crate::vars::read(&self.fleet.inventory));
             if let Some((name, last)) = former {
                 let until = if last.is_empty() { last } else { format!(" until {last}") };
-                self.warn(Diagnostic::input(format!("{host} was known as {name}{until}: what was applied under that name is its own")));
+                self.warn(Diagnostic::input(format!(
+                    "{host} was known as {name}{until}: what was applied under that name is its own"
+                )));
                 ledgers.recorded_name = name;
             }
         }
-        let unread = all.iter().filter(|(_, ledgers)| ledgers.as_ref().is_ok_and(HostLedgers::lacks_root));
+        let unread =
+            all.iter().filter(|(_, ledgers)| ledgers.as_ref().is_ok_and(HostLedgers::lacks_root));
         let unread: Vec<&str> = unread.map(|(host, _)| host.as_str()).collect();
         if !unread.is_empty() {
-            let warning = Diagnostic::input(format!("what was applied as root was not read on {}", unread.join(", ")));
+            let warning = Diagnostic::input(format!(
+                "what was applied as root was not read on {}",
+                unread.join(", ")
+            ));
             self.warn(warning.hint("add `-K` if becoming root takes a password"));
         }
         all
@@ -65,7 +85,11 @@ impl Run {
     /// requested.
     async fn ledgers_of(&self, host: &str) -> Result<HostLedgers> {
         let (connection, requested) = self.way(host)?;
-        let mut ledgers = HostLedgers { users: Vec::new(), recorded_name: host.to_owned(), unread_users: Vec::new() };
+        let mut ledgers = HostLedgers {
+            users: Vec::new(),
+            recorded_name: host.to_owned(),
+            unread_users: Vec::new(),
+        };
         self.add_ledger(&mut ledgers, (connection.clone(), None)).await?;
         if requested.is_some() {
             self.add_ledger(&mut ledgers, (connection.clone(), requested)).await?;
@@ -75,7 +99,10 @@ impl Run {
         }
         let recorded = ledgers.users.iter().flat_map(|user| user.summary.users.values().flatten());
         let mut users: BTreeSet<String> = recorded.cloned().collect();
-        users.retain(|name| ledgers.users.iter().all(|user| user.content.user != *name) && !(name == "root" && ledgers.lacks_root()));
+        users.retain(|name| {
+            ledgers.users.iter().all(|user| user.content.user != *name)
+                && !(name == "root" && ledgers.lacks_root())
+        });
         for user in users {
             match self.add_ledger(&mut ledgers, self.login_as(&connection, &user)?).await {
                 Err(error) if error.kind != Kind::NoUser => ledgers.unread_users.push(user),

@@ -24,7 +24,10 @@ pub(crate) fn module_called(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
     if !written.contains("{{") {
         return Ok(written.clone());
     }
-    let node = Node::new(ctx.task.action.place.clone(), language::yaml::Data::Str(written.as_str().into()));
+    let node = Node::new(
+        ctx.task.action.place.clone(),
+        language::yaml::Data::Str(written.as_str().into()),
+    );
     let value = ctx.run.templates.value(&node, &scope.shared())?;
     Ok(value.to_string())
 }
@@ -50,13 +53,22 @@ pub(crate) fn arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Map>
         }
     }
     let render = |name: &str, node: &Node| {
-        let explained = |error| Box::new(argument_error(before_2_19::explain(ctx, scope, node, error), &action.module, name));
+        let explained = |error| {
+            Box::new(argument_error(
+                before_2_19::explain(ctx, scope, node, error),
+                &action.module,
+                name,
+            ))
+        };
         run.templates.value(node, &shared).map_err(|error| explained(*error))
     };
     for (name, node) in &action.args {
         let value = render(name, node)?;
         let name = match name.contains("{{") {
-            true => run.templates.value(&Node::new(node.place().clone(), language::yaml::Data::Str(name.as_str().into())), &shared)?,
+            true => run.templates.value(
+                &Node::new(node.place().clone(), language::yaml::Data::Str(name.as_str().into())),
+                &shared,
+            )?,
             false => Value::str(name),
         };
         args.insert(name, value);
@@ -76,25 +88,36 @@ pub(crate) fn arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Map>
 
 /// Builds the error for an arguments template that does not yield a dictionary.
 pub(crate) fn not_a_dictionary(value: &Value, place: &Place, module: &str) -> Box<Diagnostic> {
-    let summary = format!("the arguments must be a dictionary, not {}", language::diagnostic::with_article(value.type_name()));
+    let summary = format!(
+        "the arguments must be a dictionary, not {}",
+        language::diagnostic::with_article(value.type_name())
+    );
     let said = format!("Task args must resolve to a 'dict' not '{}'.", value.python_type());
     Box::new(task_args_error(Diagnostic::input(summary).at(place).said(said), module))
 }
 
 /// Adds Ansible's wording to an error in a task's arguments.
 fn task_args_error(error: Diagnostic, module: &str) -> Diagnostic {
-    let module = if module.contains('.') { module.to_owned() } else { format!("ansible.builtin.{module}") };
+    let module =
+        if module.contains('.') { module.to_owned() } else { format!("ansible.builtin.{module}") };
     error.said_while(&format!("Finalization of task args for '{module}' failed"))
 }
 
 /// Adds Ansible's wording to an error in one argument.
 fn argument_error(error: Diagnostic, module: &str, argument: &str) -> Diagnostic {
-    task_args_error(error.said_while(&format!("Error while resolving value for '{argument}'")), module)
+    task_args_error(
+        error.said_while(&format!("Error while resolving value for '{argument}'")),
+        module,
+    )
 }
 
-/// Converts an argument error to a diagnostic that points at that argument in the playbook, or else at the action.
+/// Converts an argument error to a diagnostic that points at that argument in the playbook, or else
+/// at the action.
 pub(crate) fn at_argument(ctx: &TaskContext<'_>, error: ArgumentError) -> Box<Diagnostic> {
-    let node = error.argument.as_ref().and_then(|name| ctx.task.action.args.iter().find(|(k, _)| k == name));
+    let node = error
+        .argument
+        .as_ref()
+        .and_then(|name| ctx.task.action.args.iter().find(|(k, _)| k == name));
     let place = node.map_or(&ctx.task.action.place, |(_, node)| node.place());
     let mut diagnostic = Diagnostic::input(error.message).at(place);
     diagnostic.hints.extend(error.hint);

@@ -10,15 +10,17 @@ use modules::shared_arguments::FromValue;
 use protocol::value::{Map, Value};
 
 /// The reason shown when a plan does not execute a task, leaving its result unknown.
-pub(crate) const NOT_IN_CHECK_MODE: &str = "not run in a plan, because it depends on ansible_check_mode";
+pub(crate) const NOT_IN_CHECK_MODE: &str =
+    "not run in a plan, because it depends on ansible_check_mode";
 
-/// Returns true if the task runs in Ansible's check mode, where results must hold no unknown values: it does not change its host, and the
-/// run is an apply or a `forgetful` plan.
+/// Returns true if the task runs in Ansible's check mode, where results must hold no unknown
+/// values: it does not change its host, and the run is an apply or a `forgetful` plan.
 pub(crate) fn checks(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<bool> {
     Ok((ctx.run.live || ctx.run.settings.forgetful) && !changes_host(ctx, scope)?)
 }
 
-/// Fills the unknown return values of a command that was not run, as if it had exited with 0 and printed nothing.
+/// Fills the unknown return values of a command that was not run, as if it had exited with 0 and
+/// printed nothing.
 pub(crate) fn without_output(returns: Map) -> Map {
     let silent = |name: &Value| match name.as_str().unwrap_or_default() {
         "rc" => Value::Int(0),

@@ -24,15 +24,25 @@ use std::path::{Path, PathBuf};
 
 /// Finds the source file of an external module.
 pub(crate) fn find(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Option<PathBuf> {
-    let folders: Vec<PathBuf> = scope.search_path("library").into_iter().filter(|folder| folder.ends_with("library")).collect();
+    let folders: Vec<PathBuf> = scope
+        .search_path("library")
+        .into_iter()
+        .filter(|folder| folder.ends_with("library"))
+        .collect();
     library::find_among(name, &folders, &ctx.task.path, &ctx.inherited.collections())
 }
 
-/// Detects from a module's source, as Ansible does, how it takes its arguments: `packed` (uses `module_utils`), `json` (binary or
-/// `WANT_JSON`), `inserted` (into its source) or `pairs` (`key=value`).
+/// Detects from a module's source, as Ansible does, how it takes its arguments: `packed` (uses
+/// `module_utils`), `json` (binary or `WANT_JSON`), `inserted` (into its source) or `pairs`
+/// (`key=value`).
 fn kind(source: &[u8]) -> &'static str {
     let holds = |text: &str| source.windows(text.len()).any(|window| window == text.as_bytes());
-    let imports = ["from ansible.module_utils", "import ansible.module_utils", "from ansible_collections.", "import ansible_collections."];
+    let imports = [
+        "from ansible.module_utils",
+        "import ansible.module_utils",
+        "from ansible_collections.",
+        "import ansible_collections.",
+    ];
     if source.contains(&0) {
         "json"
     } else if imports.iter().any(|import| holds(import)) {
@@ -47,11 +57,18 @@ fn kind(source: &[u8]) -> &'static str {
 }
 
 /// Runs the module at `path` on the task's host.
-pub(crate) async fn run(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, path: &Path, args: Map) -> Result<ActionResult> {
+pub(crate) async fn run(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    name: &str,
+    path: &Path,
+    args: Map,
+) -> Result<ActionResult> {
     let source = language::files::inputs::read(path).map_err(|e| unreadable(path, &e))?;
     let kind = kind(&source);
     let name = library::plain_name(name);
-    let aware = (kind == "packed" || String::from_utf8_lossy(&source).contains("check_mode")) && !must_not_execute();
+    let aware = (kind == "packed" || String::from_utf8_lossy(&source).contains("check_mode"))
+        && !must_not_execute();
     let mut arguments = args;
     if kind != "pairs" {
         arguments.extend(internal_arguments(ctx, scope, name)?);
@@ -65,16 +82,27 @@ pub(crate) async fn run(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, pa
     // With `ansible-playbook` options, a module without check mode support is reported as skipped.
     call.insert("_plans".into(), Value::Bool(!ctx.run.live && !ctx.run.settings.lockstep));
     if kind == "packed" {
-        let archive = pack(library::installed().map(|ansible| ansible.package.as_path()), path, &String::from_utf8_lossy(&source))
-            .map_err(|e| Diagnostic::new(Kind::System, "cannot pack Ansible's Python library").note(e.to_string()))?;
+        let archive = pack(
+            library::installed().map(|ansible| ansible.package.as_path()),
+            path,
+            &String::from_utf8_lossy(&source),
+        )
+        .map_err(|e| {
+            Diagnostic::new(Kind::System, "cannot pack Ansible's Python library")
+                .note(e.to_string())
+        })?;
         call.insert("_support".into(), contents.keep(archive).into());
         if let Some(collection) = own_collection(path) {
             let collection = collection.to_string_lossy().replace('/', ".");
-            call.insert("_package".into(), format!("ansible_collections.{collection}.plugins.modules").into());
+            call.insert(
+                "_package".into(),
+                format!("ansible_collections.{collection}.plugins.modules").into(),
+            );
         }
     }
     call.insert("_blob".into(), contents.keep(source).into());
-    let python = text(ctx, scope, "ansible_python_interpreter")?.or_else(|| ctx.run.more.python.clone());
+    let python =
+        text(ctx, scope, "ansible_python_interpreter")?.or_else(|| ctx.run.more.python.clone());
     if let Some(python) = python.filter(|python| !python.starts_with("auto")) {
         call.insert("_interpreter".into(), python.into());
     }
@@ -83,22 +111,32 @@ pub(crate) async fn run(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, pa
     register_secrets(ctx, &mut done);
     if let Some(planned_call) = planned_call {
         // The module did not run, so even the keys of its result are unknown.
-        if done.status == Status::Ok && done.changes.iter().any(|change| change.action == Action::Run) {
+        if done.status == Status::Ok
+            && done.changes.iter().any(|change| change.action == Action::Run)
+        {
             done.returns.clear();
             done.returns.insert(UNKNOWN_RESULT.into(), Value::Bool(true));
             done.changed = Changed::Unknown;
         }
         // Some collections detect check mode with a module instead of `ansible_check_mode`.
-        if let Some(check_mode @ Value::Bool(true)) =
-            done.returns.get_mut("check_mode").filter(|_| ctx.inherited.nearest("check_mode").is_none())
+        if let Some(check_mode @ Value::Bool(true)) = done
+            .returns
+            .get_mut("check_mode")
+            .filter(|_| ctx.inherited.nearest("check_mode").is_none())
         {
             *check_mode = Value::Bool(false);
             mark_dependent();
         }
-        done.changes.iter_mut().for_each(|change| change.fields.extend(planned_call.fields.iter().cloned()));
+        done.changes
+            .iter_mut()
+            .for_each(|change| change.fields.extend(planned_call.fields.iter().cloned()));
     }
-    if kind == "packed" && library::installed().is_none() && done.message.as_ref().is_some_and(|text| text.contains("'ansible")) {
-        done.hint = Some("install ansible-core on this machine: its whole library then goes along".into());
+    if kind == "packed"
+        && library::installed().is_none()
+        && done.message.as_ref().is_some_and(|text| text.contains("'ansible"))
+    {
+        done.hint =
+            Some("install ansible-core on this machine: its whole library then goes along".into());
     }
     Ok(done)
 }
@@ -108,7 +146,9 @@ pub(crate) async fn run(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, pa
 /// options, which the module no longer masks itself.
 pub(crate) fn register_secrets(ctx: &TaskContext<'_>, done: &mut ActionResult) {
     if let Some(secrets) = done.returns.shift_remove("_ansible_new_secrets") {
-        ctx.run.host_secrets.register(ctx.host, &Redactor::of([&secrets.into_secret()], ctx.run.templates.vault()));
+        ctx.run
+            .host_secrets
+            .register(ctx.host, &Redactor::of([&secrets.into_secret()], ctx.run.templates.vault()));
     }
 }
 
@@ -120,7 +160,11 @@ pub(crate) fn call(args: &Map) -> Change {
     let mut arguments = args.get("arguments").and_then(Value::as_map).cloned().unwrap_or_default();
     arguments.retain(|name, _| !name.as_str().is_some_and(|name| name.starts_with("_ansible_")));
     let text = Value::from(Value::from(arguments).revealed().to_json().to_string());
-    Change::new(Action::Run, "module", module).field(ARGUMENTS_FIELD, Value::Null, text.into_secret())
+    Change::new(Action::Run, "module", module).field(
+        ARGUMENTS_FIELD,
+        Value::Null,
+        text.into_secret(),
+    )
 }
 
 /// Returns a host variable as a string.
@@ -149,7 +193,10 @@ fn internal_arguments(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> R
         ("_ansible_version", language::ANSIBLE_CORE_VERSION.into()),
         ("_ansible_module_name", name.into()),
         ("_ansible_syslog_facility", "LOG_USER".into()),
-        ("_ansible_selinux_special_fs", Value::list(["fuse", "nfs", "vboxsf", "ramfs", "9p", "vfat"].map(Value::str))),
+        (
+            "_ansible_selinux_special_fs",
+            Value::list(["fuse", "nfs", "vboxsf", "ramfs", "9p", "vfat"].map(Value::str)),
+        ),
     ];
     Ok(known.into_iter().map(|(key, value)| (Value::str(key), value)).collect())
 }
@@ -164,14 +211,24 @@ fn pack(package: Option<&Path>, module: &Path, source: &str) -> std::io::Result<
     let mut files = Files::new();
     match package {
         Some(package) => {
-            add_python_files(&package.join("module_utils"), Path::new("ansible/module_utils"), &mut files)?;
+            add_python_files(
+                &package.join("module_utils"),
+                Path::new("ansible/module_utils"),
+                &mut files,
+            )?;
             files.insert("ansible/release.py".into(), std::fs::read(package.join("release.py"))?);
         }
-        None => files.extend(stand_ins::all().filter(|(name, _)| name.starts_with("ansible")).map(|(name, text)| {
-            let path = name.replace('.', "/");
-            let file = if stand_ins::is_package(name) { format!("{path}/__init__.py") } else { format!("{path}.py") };
-            (file.into(), text.as_bytes().to_vec())
-        })),
+        None => files.extend(stand_ins::all().filter(|(name, _)| name.starts_with("ansible")).map(
+            |(name, text)| {
+                let path = name.replace('.', "/");
+                let file = if stand_ins::is_package(name) {
+                    format!("{path}/__init__.py")
+                } else {
+                    format!("{path}.py")
+                };
+                (file.into(), text.as_bytes().to_vec())
+            },
+        )),
     }
     let beside = module.parent().and_then(Path::parent).map(|above| above.join("module_utils"));
     if let Some(beside) = beside.filter(|folder| folder.is_dir()) {
@@ -190,7 +247,10 @@ fn pack(package: Option<&Path>, module: &Path, source: &str) -> std::io::Result<
             let before = files.len();
             add_python_files(&root.join(&inner), &inner, &mut files)?;
             if files.len() > before {
-                let texts = files.iter().filter(|(name, _)| name.starts_with(&inner)).map(|(_, text)| String::from_utf8_lossy(text));
+                let texts = files
+                    .iter()
+                    .filter(|(name, _)| name.starts_with(&inner))
+                    .map(|(_, text)| String::from_utf8_lossy(text));
                 pending.extend(texts.flat_map(|text| imported_collections(&text)));
             }
         }
@@ -210,7 +270,8 @@ fn imported_collections(text: &str) -> Vec<PathBuf> {
 
 /// Returns the `namespace/name` of the collection that contains a module's file.
 fn own_collection(module: &Path) -> Option<PathBuf> {
-    crate::playbook::library::collection_of(module).map(|(namespace, name)| Path::new(&namespace).join(name))
+    crate::playbook::library::collection_of(module)
+        .map(|(namespace, name)| Path::new(&namespace).join(name))
 }
 
 /// Reads all `.py` files under `folder` into `files`, under the archive path `inner`.
@@ -232,12 +293,17 @@ fn add_python_files(folder: &Path, inner: &Path, files: &mut Files) -> std::io::
 fn archive(files: &Files) -> std::io::Result<Vec<u8>> {
     // The same files must produce the same bytes, so that each host downloads the archive only
     // once.
-    let options = zip::write::SimpleFileOptions::default().last_modified_time(zip::DateTime::default());
+    let options =
+        zip::write::SimpleFileOptions::default().last_modified_time(zip::DateTime::default());
     let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
-    let mut folders: Vec<PathBuf> = files.keys().flat_map(|name| name.ancestors().skip(1).map(Path::to_path_buf)).collect();
+    let mut folders: Vec<PathBuf> =
+        files.keys().flat_map(|name| name.ancestors().skip(1).map(Path::to_path_buf)).collect();
     folders.sort();
     folders.dedup();
-    let inits = folders.iter().filter(|folder| !folder.as_os_str().is_empty()).map(|folder| folder.join("__init__.py"));
+    let inits = folders
+        .iter()
+        .filter(|folder| !folder.as_os_str().is_empty())
+        .map(|folder| folder.join("__init__.py"));
     for init in inits.filter(|init| !files.contains_key(init)) {
         zip.start_file(init.to_string_lossy(), options)?;
     }
@@ -255,7 +321,10 @@ mod tests {
     #[test]
     fn tells_kinds_apart() {
         for (source, expected) in [
-            (&b"#!/usr/bin/python\nfrom ansible.module_utils.basic import AnsibleModule\n"[..], "packed"),
+            (
+                &b"#!/usr/bin/python\nfrom ansible.module_utils.basic import AnsibleModule\n"[..],
+                "packed",
+            ),
             (b"#!/usr/bin/perl\n# WANT_JSON\n", "json"),
             (b"\x7fELF\0", "json"),
             (b"#!/bin/sh\nx='<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>'\n", "inserted"),
@@ -268,7 +337,10 @@ mod tests {
     #[test]
     fn names_collections() {
         let text = "from ansible_collections.community.general.plugins.module_utils.x import y\nimport ansible_collections.a.b_c";
-        assert_eq!(imported_collections(text), [Path::new("community/general"), Path::new("a/b_c")]);
+        assert_eq!(
+            imported_collections(text),
+            [Path::new("community/general"), Path::new("a/b_c")]
+        );
         let module = Path::new("/c/ansible_collections/ns/col/plugins/modules/m.py");
         assert_eq!(own_collection(module), Some("ns/col".into()));
     }

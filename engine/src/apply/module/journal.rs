@@ -17,11 +17,20 @@ use std::borrow::Cow;
 /// Modules that only wait or read. A resumed run repeats them.
 const UNJOURNALLED_MODULES: [&str; 2] = ["async_status", "wait_for"];
 
-/// Builds the journal entry that identifies a module call for `--resume`, by a digest of the call and how often it has occurred. Returns
-/// `None` for calls that are not journalled.
-pub(crate) fn step(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, args: &Map) -> Result<Option<Box<Step>>> {
+/// Builds the journal entry that identifies a module call for `--resume`, by a digest of the call
+/// and how often it has occurred. Returns `None` for calls that are not journalled.
+pub(crate) fn step(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    module: &str,
+    args: &Map,
+) -> Result<Option<Box<Step>>> {
     let (steps, resumed) = (&ctx.run.journal, ctx.run.journal.resumed.get());
-    let Some(project) = ctx.run.settings.project.clone().filter(|_| ctx.run.live || resumed.is_some()) else { return Ok(None) };
+    let Some(project) =
+        ctx.run.settings.project.clone().filter(|_| ctx.run.live || resumed.is_some())
+    else {
+        return Ok(None);
+    };
     // Read-only calls are not journalled.
     if UNJOURNALLED_MODULES.contains(&module) || ctx.flag("check_mode")? || ctx.only().is_some() {
         return Ok(None);
@@ -33,13 +42,18 @@ pub(crate) fn step(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, args:
         // The job ID differs on every run.
         args.shift_remove("jid");
     }
-    let said = format!("{}\n{module}\n{}\n{environment:?}", ctx.name.name, Value::from(args).revealed().to_json());
+    let said = format!(
+        "{}\n{module}\n{}\n{environment:?}",
+        ctx.name.name,
+        Value::from(args).revealed().to_json()
+    );
     // A plain digest could be used to guess a secret, so use an HMAC with the user's key.
     let own = if secret { host::own_key() } else { None };
     if secret && own.is_none() {
         return Ok(None);
     }
-    let digest = own.as_ref().map_or_else(|| Sha256::digest(&said).to_vec(), |own| hmac_sha256(own, &said));
+    let digest =
+        own.as_ref().map_or_else(|| Sha256::digest(&said).to_vec(), |own| hmac_sha256(own, &said));
     let words: String = digest.iter().take(16).map(|byte| format!("{byte:02x}")).collect();
     let (count, beyond) = steps.with(ctx.host, |trail| {
         let count = trail.met.entry(words.clone()).or_default();
@@ -49,16 +63,30 @@ pub(crate) fn step(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, args:
     let id = format!("{words}-{count}");
     let key = own.map(|own| hmac_sha256(&own, &id)).unwrap_or_default();
     let run = ctx.run.written_run().to_owned();
-    Ok(Some(Box::new(Step { run, project, host: ctx.host.to_owned(), id, resumes: resumed.is_some() && !beyond, asks: false, key })))
+    Ok(Some(Box::new(Step {
+        run,
+        project,
+        host: ctx.host.to_owned(),
+        id,
+        resumes: resumed.is_some() && !beyond,
+        asks: false,
+        key,
+    })))
 }
 
 /// Queries the host's journal for the result of a step that the interrupted run finished. Returns
 /// `None` if there is none. Changes nothing on the host.
-pub(crate) async fn resumed_result(ctx: &TaskContext<'_>, target: &Target, step: Option<&Step>) -> Option<Response> {
+pub(crate) async fn resumed_result(
+    ctx: &TaskContext<'_>,
+    target: &Target,
+    step: Option<&Step>,
+) -> Option<Response> {
     let step = Some(Box::new(Step { asks: true, ..step.filter(|step| step.resumes)?.clone() }));
-    let request = Request { id: ctx.run.request_id(), module: "ping".into(), step, ..Request::default() };
+    let request =
+        Request { id: ctx.run.request_id(), module: "ping".into(), step, ..Request::default() };
     // If the host is unreachable, the step itself reports that.
-    let response = ctx.run.remotes.run(&target.connection, target.user.as_ref(), request).await.ok()?;
+    let response =
+        ctx.run.remotes.run(&target.connection, target.user.as_ref(), request).await.ok()?;
     response.earlier.map(|_| response)
 }
 
@@ -66,27 +94,48 @@ pub(crate) async fn resumed_result(ctx: &TaskContext<'_>, target: &Target, step:
 pub(crate) async fn write_down(ctx: &TaskContext<'_>, target: &Target, step: Option<Box<Step>>) {
     let Some(step) = step else { return };
     let step = Box::new(Step { resumes: false, ..*step });
-    let request = Request { id: ctx.run.request_id(), module: "ping".into(), live: true, step: Some(step.clone()), ..Request::default() };
+    let request = Request {
+        id: ctx.run.request_id(),
+        module: "ping".into(),
+        live: true,
+        step: Some(step.clone()),
+        ..Request::default()
+    };
     // A step missing from the journal is repeated when the run is resumed.
-    if let Ok(response) = ctx.run.remotes.run(&target.connection, target.user.as_ref(), request).await {
+    if let Ok(response) =
+        ctx.run.remotes.run(&target.connection, target.user.as_ref(), request).await
+    {
         ctx.run.journal.heed(step, target, "", &response);
     }
 }
 
 /// Returns the HMAC-SHA256 of a string.
 fn hmac_sha256(key: &[u8], text: &str) -> Vec<u8> {
-    let mut mac = <Hmac<Sha256> as Mac>::new_from_slice(key).unwrap_or_else(|_| unreachable!("HMAC takes keys of any length"));
+    let mut mac = <Hmac<Sha256> as Mac>::new_from_slice(key)
+        .unwrap_or_else(|_| unreachable!("HMAC takes keys of any length"));
     mac.update(text.as_bytes());
     mac.finalize().into_bytes().to_vec()
 }
 
 /// Builds a task's ledger entry. Handlers have none, because they react to changes and declare
 /// nothing.
-pub(crate) fn record(ctx: &TaskContext<'_>, module: &str, args: &Map, is_secret: bool) -> Option<Record> {
+pub(crate) fn record(
+    ctx: &TaskContext<'_>,
+    module: &str,
+    args: &Map,
+    is_secret: bool,
+) -> Option<Record> {
     let project = ctx.run.settings.project.clone().filter(|_| !ctx.name.handler)?;
     let secret = is_secret || args.values().any(Value::has_secret);
     let identity = identity(module, args);
-    Some(Record { project, host: ctx.host.to_string(), name: ctx.name.name.clone(), place: ctx.name.place.clone(), identity, secret })
+    Some(Record {
+        project,
+        host: ctx.host.to_string(),
+        name: ctx.name.name.clone(),
+        place: ctx.name.place.clone(),
+        identity,
+        secret,
+    })
 }
 
 /// Returns the digest that identifies a task in ledgers. It covers the module and its arguments as
@@ -96,7 +145,8 @@ fn identity(module: &str, args: &Map) -> String {
     said.extend(module.as_bytes());
     said.push(b' ');
     // Writing to memory cannot fail.
-    let _ = serde_json::Serializer::new(&mut said).collect_map(args.iter().map(|(name, value)| (redacted_name(name), Redacted(value))));
+    let _ = serde_json::Serializer::new(&mut said)
+        .collect_map(args.iter().map(|(name, value)| (redacted_name(name), Redacted(value))));
     format!("{:.32x}", Sha256::digest(said))
 }
 
@@ -129,7 +179,10 @@ mod tests {
     /// `sha256sum` of `copy {"dest":"/a","content":"(sensitive)"}`.
     #[test]
     fn a_task_keeps_its_identity() {
-        let args = Map::from_iter([("dest".into(), Value::str("/a")), ("content".into(), Value::str("x").into_secret())]);
+        let args = Map::from_iter([
+            ("dest".into(), Value::str("/a")),
+            ("content".into(), Value::str("x").into_secret()),
+        ]);
         assert_eq!(identity("copy", &args), "7ea96873c16419b7dac97b8e688449ca");
     }
 
@@ -138,7 +191,11 @@ mod tests {
     #[test]
     fn lists_and_escapes_keep_theirs() {
         let names = Value::list([Value::str("a"), Value::str("x").into_secret()]);
-        let args = Map::from_iter([("name".into(), names), ("line".into(), Value::str("\"é\n")), ("force".into(), Value::Bool(true))]);
+        let args = Map::from_iter([
+            ("name".into(), names),
+            ("line".into(), Value::str("\"é\n")),
+            ("force".into(), Value::Bool(true)),
+        ]);
         assert_eq!(identity("apt", &args), "a3e001c78dfc830724d2fa8bbf17ec58");
     }
 }

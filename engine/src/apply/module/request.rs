@@ -33,18 +33,28 @@ use std::sync::Arc;
 pub(crate) fn folder(ctx: &TaskContext<'_>, target: &Target) -> Option<PathBuf> {
     let is_local = matches!(target.connection.kind, ConnectionKind::Local);
     // The directory is empty if the playbook was given as a bare file name.
-    is_local.then(|| std::path::absolute(Path::new(".").join(&ctx.batch.instance.dir)).ok()).flatten()
+    is_local
+        .then(|| std::path::absolute(Path::new(".").join(&ctx.batch.instance.dir)).ok())
+        .flatten()
 }
 
 /// Sends a module call to the host and waits for the response.
-pub(crate) async fn send(ctx: &TaskContext<'_>, scope: &HostScope, target: &Target, module: &str, mut args: Map) -> Result<Response> {
+pub(crate) async fn send(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    target: &Target,
+    module: &str,
+    mut args: Map,
+) -> Result<Response> {
     let covered = args.shift_remove(COVERED);
     let step = journal::step(ctx, scope, module, &args)?;
     args.extend(covered.map(|text| (COVERED.into(), text)));
-    let executes_in_plan = ctx.run.fleet.prediction.is_some() && target.user.is_some() && may_change(ctx, scope)?;
+    let executes_in_plan =
+        ctx.run.fleet.prediction.is_some() && target.user.is_some() && may_change(ctx, scope)?;
     let args_to_simulate = executes_in_plan.then(|| args.clone());
     match (send_as(ctx, scope, target, module, args, step).await, args_to_simulate) {
-        // An earlier task may create the user. Check mode would fail here, so the task is only simulated.
+        // An earlier task may create the user. Check mode would fail here, so the task is only
+        // simulated.
         (Err(error), Some(args)) if error.kind == Kind::NoUser => {
             mark_dependent();
             Box::pin(send_as(ctx, scope, target, module, args, None)).await
@@ -57,7 +67,8 @@ pub(crate) async fn send(ctx: &TaskContext<'_>, scope: &HostScope, target: &Targ
 /// of its `environment`.
 const MODULES_IGNORING_HOME: [&str; 5] = ["assemble", "copy", "fetch", "template", "unarchive"];
 
-/// Sends a module call with the given journal entry (`None` for none), and returns the response with secrets redacted.
+/// Sends a module call with the given journal entry (`None` for none), and returns the response
+/// with secrets redacted.
 pub(crate) async fn send_as(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
@@ -74,33 +85,58 @@ pub(crate) async fn send_as(
     report_escalation(ctx, target)?;
     let timeout = ctx.time_limit(scope)?.map_or(0, |limit| limit.as_secs());
     // An external module's arguments determine whether it may change anything.
-    let only = ctx.selected_on(target).map(|only| if module == "foreign" { Vec::new() } else { only });
-    // Rendered first, because a plan does not execute a task whose environment depends on `ansible_check_mode`.
+    let only =
+        ctx.selected_on(target).map(|only| if module == "foreign" { Vec::new() } else { only });
+    // Rendered first, because a plan does not execute a task whose environment depends on
+    // `ansible_check_mode`.
     let (mut environment, hidden) = environment(ctx, scope)?;
     // Even with `check_mode: false`, a plan gains nothing from running these for real, and they
     // would miss the changes of earlier tasks.
-    let is_simulated = ctx.run.fleet.prediction.is_some() && (module == "tempfile" || reads_own_host(module));
+    let is_simulated =
+        ctx.run.fleet.prediction.is_some() && (module == "tempfile" || reads_own_host(module));
     let live = may_change(ctx, scope)? && !(module == "foreign" && only.is_some()) && !is_simulated;
     if MODULES_IGNORING_HOME.contains(&module) {
         environment.retain(|(name, _)| name != "HOME");
     }
     // Even a plan must record declarations, in order to find orphans and conflicts with other
     // projects.
-    let recorded = if ctx.run.live { live } else { !ctx.run.settings.forgetful && ctx.flag("check_mode").is_ok_and(|checks| !checks) };
-    let record = if recorded { journal::record(ctx, module, &args, scope.hidden || !hidden.is_empty()) } else { None };
+    let recorded = if ctx.run.live {
+        live
+    } else {
+        !ctx.run.settings.forgetful && ctx.flag("check_mode").is_ok_and(|checks| !checks)
+    };
+    let record = if recorded {
+        journal::record(ctx, module, &args, scope.hidden || !hidden.is_empty())
+    } else {
+        None
+    };
     let covered = Arc::new(Redactor::of_task(&args, &hidden, ctx.run.templates.vault()));
     if !scope.hidden {
-        ctx.run.host_secrets.keep_values(ctx.host, &Redactor::of_parts(args.values().chain(&hidden), ctx.run.templates.vault()));
+        ctx.run.host_secrets.keep_values(
+            ctx.host,
+            &Redactor::of_parts(args.values().chain(&hidden), ctx.run.templates.vault()),
+        );
     }
-    let may_declare = !ctx.name.handler && !modules::registry::only_reads(module) && !ledger::declares_nothing(module);
+    let may_declare = !ctx.name.handler
+        && !modules::registry::only_reads(module)
+        && !ledger::declares_nothing(module);
     let is_recorded = record.is_some() && module != STARTER;
     if may_declare && is_recorded {
         ctx.run.ledger_use.note_task(ctx.host, &ctx.name.name, target);
     }
     let secret = scope.hidden || has_secret_gaps || args.values().any(Value::has_secret);
     let guard = revert_after::wanted(ctx, scope)?;
-    let looks = !live && ctx.task.changed_when.as_ref().is_some_and(|node| matches!(node.data(), Data::Bool(false)));
-    let words = if ctx.run.live || live || looks { None } else { controller_files::CommandWords::of(target, module, &args) };
+    let looks = !live
+        && ctx
+            .task
+            .changed_when
+            .as_ref()
+            .is_some_and(|node| matches!(node.data(), Data::Bool(false)));
+    let words = if ctx.run.live || live || looks {
+        None
+    } else {
+        controller_files::CommandWords::of(target, module, &args)
+    };
     let reviewer = if live { reviewer(ctx, scope, module, &args, &covered) } else { None };
     let mut request = Box::new(Request {
         id: ctx.run.request_id(),
@@ -118,10 +154,16 @@ pub(crate) async fn send_as(
         owes: if live { ctx.owed_handlers(scope, step.step().is_some()) } else { Vec::new() },
         record,
         secret,
-        unseen: ctx.task.register.is_none() && !ctx.task.reads_own_results && !ctx.run.observer.is_curious(),
+        unseen: ctx.task.register.is_none()
+            && !ctx.task.reads_own_results
+            && !ctx.run.observer.is_curious(),
         only,
         // A task with `revert_after` already has its own guard.
-        access: if (live || !ctx.run.live) && guard.is_none() { ctx.access(scope, &target.connection)? } else { None },
+        access: if (live || !ctx.run.live) && guard.is_none() {
+            ctx.access(scope, &target.connection)?
+        } else {
+            None
+        },
         guard,
         step: step.step(),
         gaps,
@@ -136,21 +178,38 @@ pub(crate) async fn send_as(
         Some(semaphore) => semaphore.acquire().await.ok(),
         None => None,
     };
-    let _offered = (!ctx.run.live && !live && !ctx.run.more.lockstep && is_resolved_ahead(module, ctx.inherited)).then(|| {
+    let _offered = (!ctx.run.live
+        && !live
+        && !ctx.run.more.lockstep
+        && is_resolved_ahead(module, ctx.inherited))
+    .then(|| {
         let (run, host, module) = (ctx.run.clone(), ctx.host.to_owned(), module.to_owned());
-        ctx.run.remotes.later_packages().offer(request.id, move || run.package_tasks.guess(&run.fleet, &run.templates, &host, &module))
+        ctx.run.remotes.later_packages().offer(request.id, move || {
+            run.package_tasks.guess(&run.fleet, &run.templates, &host, &module)
+        })
     });
     let sent = match reviewer {
         Some(reviewer) => {
-            let subject = ctx.task.looped.as_ref().and_then(|_| Attempt::current()).map(|attempt| attempt.subject);
+            let subject = ctx
+                .task
+                .looped
+                .as_ref()
+                .and_then(|_| Attempt::current())
+                .map(|attempt| attempt.subject);
             reviewer.restrict(&mut request, subject.as_deref());
-            Box::pin(reviewer.supervise(request.id, exchange(ctx, scope, target, request), || ctx.start())).await
+            Box::pin(
+                reviewer
+                    .supervise(request.id, exchange(ctx, scope, target, request), || ctx.start()),
+            )
+            .await
         }
         None => exchange(ctx, scope, target, request).await,
     };
     match &sent {
         Ok(response) if !matches!(response.status, Status::Refused) => {
-            step.take().into_iter().for_each(|step| ctx.run.journal.heed(step, target, module, response));
+            step.take()
+                .into_iter()
+                .for_each(|step| ctx.run.journal.heed(step, target, module, response));
         }
         Err(error) if error.kind != Kind::Unknown => {
             drop(step.take());
@@ -175,7 +234,11 @@ pub(crate) async fn send_as(
         controller_files::heed(ctx, target, words, secret, &response).await;
     }
     if live && ctx.run.fleet.prediction.is_some() {
-        response.changes.iter_mut().filter(|change| change.action != Action::Run).for_each(mark_as_made_by_plan);
+        response
+            .changes
+            .iter_mut()
+            .filter(|change| change.action != Action::Run)
+            .for_each(mark_as_made_by_plan);
     }
     if response.access {
         ctx.run.access_changes.note(&target.connection, target.user.as_ref());
@@ -203,18 +266,35 @@ fn reads_own_host(module: &str) -> bool {
 }
 
 /// Returns the reviewer that restricts a live request, or `None` if the request needs no approval.
-fn reviewer<'a>(ctx: &'a TaskContext<'_>, scope: &HostScope, module: &str, args: &Map, redactor: &Arc<Redactor>) -> Option<Reviewer<'a>> {
+fn reviewer<'a>(
+    ctx: &'a TaskContext<'_>,
+    scope: &HostScope,
+    module: &str,
+    args: &Map,
+    redactor: &Arc<Redactor>,
+) -> Option<Reviewer<'a>> {
     if modules::registry::only_reads(module) || module == "async_status" {
         return None;
     }
     let mut reviewer = ctx.reviewer(scope)?;
     reviewer.redactors.insert(0, redactor.clone());
-    let (module, args) = match args.get("module").and_then(Value::as_str).zip(args.get("args").and_then(Value::as_map)) {
+    let (module, args) = match args
+        .get("module")
+        .and_then(Value::as_str)
+        .zip(args.get("args").and_then(Value::as_map))
+    {
         Some(job) if module == STARTER => job,
         _ => (module, args),
     };
-    // An external module is approved as a whole. If the plan does not list it, the agent first runs it in check mode.
-    let is_listed = |call| reviewer.as_planned(vec![call]).changes.iter().any(|call| reviewer.review().lists_external_module(call));
+    // An external module is approved as a whole. If the plan does not list it, the agent first runs
+    // it in check mode.
+    let is_listed = |call| {
+        reviewer
+            .as_planned(vec![call])
+            .changes
+            .iter()
+            .any(|call| reviewer.review().lists_external_module(call))
+    };
     if module == "foreign" && is_listed(external::call(args)) {
         return None;
     }
@@ -223,7 +303,12 @@ fn reviewer<'a>(ctx: &'a TaskContext<'_>, scope: &HostScope, module: &str, args:
 
 /// Sends the request as soon as allowed, and accepts the response once all earlier steps have
 /// finished.
-async fn exchange(ctx: &TaskContext<'_>, scope: &HostScope, target: &Target, mut request: Box<Request>) -> Result<Response> {
+async fn exchange(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    target: &Target,
+    mut request: Box<Request>,
+) -> Result<Response> {
     let too_early = || Box::new(Diagnostic::new(Kind::Unknown, "what comes before is not over"));
     if let Some(guard) = request.guard.clone().filter(|_| request.live) {
         if !ctx.start().await {
@@ -250,12 +335,16 @@ async fn exchange(ctx: &TaskContext<'_>, scope: &HostScope, target: &Target, mut
         Review::read_only().attach_to(&mut request);
     }
     let is_live = request.live;
-    if is_live && request.step.as_ref().is_some_and(|step| step.resumes) && ctx.slot.earlier_changes() > 0 {
+    if is_live
+        && request.step.as_ref().is_some_and(|step| step.resumes)
+        && ctx.slot.earlier_changes() > 0
+    {
         request.args.insert(OUTDATED_PROBES_ARGUMENT.into(), Value::Bool(true));
     }
     // Without a queue position, the agent neither resolves packages ahead of time nor reuses cached
     // query results.
-    request.turn = (target.delegate.is_none() && !ctx.run.more.lockstep).then(|| ctx.queue_position());
+    request.turn =
+        (target.delegate.is_none() && !ctx.run.more.lockstep).then(|| ctx.queue_position());
     tracing::debug!(host = ctx.host, task = %ctx.task.place, read_only_probe = is_probe, "releasing a task to its host");
     let asked = ctx.run.remotes.ask(&target.connection, target.user.as_ref(), request).await;
     if let Ok(asked) = &asked {
@@ -272,7 +361,10 @@ async fn exchange(ctx: &TaskContext<'_>, scope: &HostScope, target: &Target, mut
         // Release the permit before the step commits. Otherwise hosts waiting for their turn would
         // stop the others from reaching it.
         drop(permit);
-        probe.into_iter().filter(|_| !matches!(response, Ok(Response { status: Status::Refused, .. }))).for_each(Probe::pass);
+        probe
+            .into_iter()
+            .filter(|_| !matches!(response, Ok(Response { status: Status::Refused, .. })))
+            .for_each(Probe::pass);
         response
     };
     let (has_started, response) = futures::join!(ctx.start(), answer);
@@ -305,7 +397,10 @@ fn report_escalation(ctx: &TaskContext<'_>, target: &Target) -> Result<()> {
 }
 
 /// Returns the semaphore for `throttle`, which limits how many hosts run the task at once.
-pub(crate) fn throttle(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Option<Arc<tokio::sync::Semaphore>>> {
+pub(crate) fn throttle(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+) -> Result<Option<Arc<tokio::sync::Semaphore>>> {
     let Some(node) = ctx.inherited.nearest("throttle") else { return Ok(None) };
     let value = ctx.keyword(node, "throttle", scope).map_err(|e| {
         let said = format!("Failed to convert the throttle value to an integer: {}", e.words());
@@ -319,5 +414,10 @@ pub(crate) fn throttle(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Optio
         return Ok(None);
     }
     let mut throttles = crate::vars::lock(&ctx.run.throttles);
-    Ok(Some(throttles.entry(ctx.name.id).or_insert_with(|| Arc::new(tokio::sync::Semaphore::new(most))).clone()))
+    Ok(Some(
+        throttles
+            .entry(ctx.name.id)
+            .or_insert_with(|| Arc::new(tokio::sync::Semaphore::new(most)))
+            .clone(),
+    ))
 }

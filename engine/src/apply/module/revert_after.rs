@@ -31,21 +31,32 @@ pub(crate) fn wanted(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Option<
     }
     let text = value.reveal().to_string();
     let Some(seconds) = seconds(&text) else {
-        let error = Diagnostic::input(format!("`revert_after` must be a time, not `{text}`")).at(node.place());
+        let error = Diagnostic::input(format!("`revert_after` must be a time, not `{text}`"))
+            .at(node.place());
         return Err(Box::new(error.hint("write seconds or minutes: `60s`, `2m`")));
     };
     if let Some(background) = &ctx.task.background {
-        return Err(Box::new(Diagnostic::input("`revert_after` cannot guard a task in the background").at(background.place())));
+        return Err(Box::new(
+            Diagnostic::input("`revert_after` cannot guard a task in the background")
+                .at(background.place()),
+        ));
     }
     let place = node.place();
-    let id = format!("{} {}:{}:{}", ctx.run.started.id(), place.source.path().display(), place.line, place.column);
+    let id = format!(
+        "{} {}:{}:{}",
+        ctx.run.started.id(),
+        place.source.path().display(),
+        place.line,
+        place.column
+    );
     Ok(Some(RollbackTimer { id, seconds, again: ctx.name.handler }))
 }
 
 /// Parses a positive duration such as `60`, `60s`, `2m` or `2min` into seconds.
 fn seconds(text: &str) -> Option<u64> {
     let text = text.trim();
-    let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
+    let (number, unit) =
+        text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
     let factor = match unit.trim() {
         "" | "s" => 1,
         "m" | "min" => 60,
@@ -54,14 +65,23 @@ fn seconds(text: &str) -> Option<u64> {
     number.parse::<u64>().ok().filter(|n| *n > 0).and_then(|n| n.checked_mul(factor))
 }
 
-/// Sends a request under a rollback timer, and cancels the timer if a new connection to the host succeeds. Fails if the host has rolled the
-/// change back or stays unreachable.
-pub(crate) async fn run(ctx: &TaskContext<'_>, target: &Target, request: Request, guard: &RollbackTimer) -> Result<Response> {
+/// Sends a request under a rollback timer, and cancels the timer if a new connection to the host
+/// succeeds. Fails if the host has rolled the change back or stays unreachable.
+pub(crate) async fn run(
+    ctx: &TaskContext<'_>,
+    target: &Target,
+    request: Request,
+    guard: &RollbackTimer,
+) -> Result<Response> {
     let (remotes, user) = (&ctx.run.remotes, target.user.as_ref());
     let patience = Duration::from_secs(guard.seconds);
     let anew = target.connection.anew();
     let look = async |disarm: bool| {
-        let found = tokio::time::timeout(ATTEMPT_TIMEOUT, remotes.look_at_guard(&anew, user, &guard.id, disarm)).await;
+        let found = tokio::time::timeout(
+            ATTEMPT_TIMEOUT,
+            remotes.look_at_guard(&anew, user, &guard.id, disarm),
+        )
+        .await;
         // Each check needs a new connection, unless the host is the controller.
         if anew != target.connection {
             remotes.reset(&anew).await;
@@ -78,7 +98,9 @@ pub(crate) async fn run(ctx: &TaskContext<'_>, target: &Target, request: Request
             Ok(Err(_)) => break None,
             // If a new connection succeeds, the change is just slow, so keep waiting.
             Err(_) => match look(false).await {
-                Some(RollbackState::PutBack(what)) => return Err(rolled_back_error(ctx, guard, &what)),
+                Some(RollbackState::PutBack(what)) => {
+                    return Err(rolled_back_error(ctx, guard, &what));
+                }
                 Some(_) => {}
                 None => break None,
             },
@@ -89,13 +111,18 @@ pub(crate) async fn run(ctx: &TaskContext<'_>, target: &Target, request: Request
     if let Some(response) = answer {
         while began.elapsed() < patience {
             match look(true).await {
-                Some(RollbackState::PutBack(what)) => return Err(rolled_back_error(ctx, guard, &what)),
+                Some(RollbackState::PutBack(what)) => {
+                    return Err(rolled_back_error(ctx, guard, &what));
+                }
                 Some(_) => return Ok(response),
                 None => tokio::time::sleep(RETRY_INTERVAL).await,
             }
         }
     }
-    let text = format!("does not answer since the change; it puts back what was there after {} s", guard.seconds);
+    let text = format!(
+        "does not answer since the change; it puts back what was there after {} s",
+        guard.seconds
+    );
     ctx.run.observer.observe(&Event::Message { host: ctx.host.to_string(), text });
     // The old connection may hang.
     let _ = tokio::time::timeout(ATTEMPT_TIMEOUT, remotes.reset(&target.connection)).await;
@@ -105,17 +132,31 @@ pub(crate) async fn run(ctx: &TaskContext<'_>, target: &Target, request: Request
             _ => tokio::time::sleep(RETRY_INTERVAL).await,
         }
     }
-    let error = Diagnostic::new(Kind::Unreachable, format!("{} cannot be reached since the change", ctx.host));
+    let error = Diagnostic::new(
+        Kind::Unreachable,
+        format!("{} cannot be reached since the change", ctx.host),
+    );
     let error = error.note(format!("it was to put back what was there after {} s", guard.seconds));
-    Err(Box::new(error.hint("`guards` in /var/lib/engine on the host has what was kept, and the script `put-back`")))
+    Err(Box::new(error.hint(
+        "`guards` in /var/lib/engine on the host has what was kept, and the script `put-back`",
+    )))
 }
 
 /// Returns the error for a host that could not be reached in time and rolled back `what`.
-fn rolled_back_error(ctx: &TaskContext<'_>, guard: &RollbackTimer, what: &[String]) -> Box<Diagnostic> {
-    let summary = format!("{} could not be reached anew within {} s of the change, and put back what was there", ctx.host, guard.seconds);
+fn rolled_back_error(
+    ctx: &TaskContext<'_>,
+    guard: &RollbackTimer,
+    what: &[String],
+) -> Box<Diagnostic> {
+    let summary = format!(
+        "{} could not be reached anew within {} s of the change, and put back what was there",
+        ctx.host, guard.seconds
+    );
     let error = what
         .iter()
-        .fold(Diagnostic::new(Kind::Failed, summary).at(&ctx.task.place), |error, what| error.note(format!("as before: {what}")));
+        .fold(Diagnostic::new(Kind::Failed, summary).at(&ctx.task.place), |error, what| {
+            error.note(format!("as before: {what}"))
+        });
     Box::new(error.hint("does the change let ssh in, from here?"))
 }
 
@@ -125,8 +166,15 @@ mod tests {
 
     #[test]
     fn times() {
-        for (text, expected) in [("60s", Some(60)), ("45", Some(45)), ("2m", Some(120)), ("0", None), ("1h", None), ("s", None), ("", None)]
-        {
+        for (text, expected) in [
+            ("60s", Some(60)),
+            ("45", Some(45)),
+            ("2m", Some(120)),
+            ("0", None),
+            ("1h", None),
+            ("s", None),
+            ("", None),
+        ] {
             assert_eq!(seconds(text), expected, "{text}");
         }
         assert_eq!(seconds("999999999999999999m"), None);

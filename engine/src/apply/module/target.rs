@@ -9,27 +9,41 @@ use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Result};
 use protocol::value::{Map, Value};
 
-/// Resolves where a task runs: the connection to its host or its `delegate_to` host, and the `become` user.
+/// Resolves where a task runs: the connection to its host or its `delegate_to` host, and the
+/// `become` user.
 pub(crate) fn target(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Target> {
     let delegate = delegate(ctx, scope)?;
     let elsewhere = delegate.as_ref().map(|name| scope.elsewhere(name));
-    let reach = ConnectionOptions::new(ctx.run, scope, elsewhere.as_ref().unwrap_or(scope), ctx.inherited);
-    let connection = reach.connection().map_err(|e| match ctx.inherited.nearest("delegate_to") {
-        Some(node) => Box::new(e.at(node.place())),
-        None => e,
-    })?;
+    let reach =
+        ConnectionOptions::new(ctx.run, scope, elsewhere.as_ref().unwrap_or(scope), ctx.inherited);
+    let connection =
+        reach.connection().map_err(|e| match ctx.inherited.nearest("delegate_to") {
+            Some(node) => Box::new(e.at(node.place())),
+            None => e,
+        })?;
     let delegate = delegate.filter(|name| name != ctx.host);
     Ok(Target { connection, user: reach.user()?, delegate })
 }
 
 /// The controller, as the user who runs `engine`.
 pub(crate) fn here() -> Target {
-    Target { connection: Connection { host: "localhost".into(), kind: ConnectionKind::Local }, user: None, delegate: None }
+    Target {
+        connection: Connection { host: "localhost".into(), kind: ConnectionKind::Local },
+        user: None,
+        delegate: None,
+    }
 }
 
 /// The variables that describe the connection to a delegate.
-const DELEGATE_VARIABLES: [&str; 7] =
-    ["inventory_hostname", "ansible_host", "ansible_user", "ansible_port", "ansible_connection", "ansible_ssh_host", "ansible_ssh_port"];
+const DELEGATE_VARIABLES: [&str; 7] = [
+    "inventory_hostname",
+    "ansible_host",
+    "ansible_user",
+    "ansible_port",
+    "ansible_connection",
+    "ansible_ssh_host",
+    "ansible_ssh_port",
+];
 
 /// Adds `ansible_delegated_vars`, which describes the connection to the delegate.
 pub(crate) fn with_delegated_vars(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<HostScope> {
@@ -43,7 +57,10 @@ pub(crate) fn with_delegated_vars(ctx: &TaskContext<'_>, scope: &HostScope) -> R
         }
     }
     vars.entry("ansible_host".into()).or_insert_with(|| Value::str(&name));
-    let locals = Map::from_iter([(Value::from("ansible_delegated_vars"), Value::map([(name, Value::from(vars))]))]);
+    let locals = Map::from_iter([(
+        Value::from("ansible_delegated_vars"),
+        Value::map([(name, Value::from(vars))]),
+    )]);
     Ok(scope.with_locals(locals))
 }
 
@@ -53,7 +70,8 @@ pub(crate) fn delegate(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Optio
         _ if ctx.task.action.local => Ok(Some("localhost".to_string())),
         Some(node) => {
             let value = ctx.keyword(node, "delegate_to", &scope.as_told())?;
-            Ok(Some(value.reveal().to_string()).filter(|v| v != language::template::OMIT && !v.is_empty()))
+            Ok(Some(value.reveal().to_string())
+                .filter(|v| v != language::template::OMIT && !v.is_empty()))
         }
         None => Ok(None),
     }
@@ -69,7 +87,9 @@ pub(crate) fn facts_owner(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Op
 pub(crate) fn empty_delegate(ctx: &TaskContext<'_>, scope: &HostScope) -> Option<Diagnostic> {
     let node = ctx.inherited.nearest("delegate_to").filter(|node| has_template(node))?;
     let value = ctx.run.templates.value(node, &scope.shared()).ok()?;
-    let error = || Diagnostic::input("`delegate_to` names no host: its template is empty").at(node.place());
+    let error =
+        || Diagnostic::input("`delegate_to` names no host: its template is empty").at(node.place());
     let words = || format!("Empty hostname produced from delegate_to: \"{}\"", node.raw());
-    (value.as_str() == Some("")).then(|| error().said(words()).hint("use `default(omit)` to keep the task on its own host"))
+    (value.as_str() == Some(""))
+        .then(|| error().said(words()).hint("use `default(omit)` to keep the task on its own host"))
 }

@@ -60,16 +60,25 @@ impl ActionResult {
 
     /// A failure with this message.
     pub(crate) fn failed(message: impl Into<String>) -> ActionResult {
-        ActionResult { status: Status::Failed, message: Some(message.into()), ..ActionResult::ok(Map::default()) }
+        ActionResult {
+            status: Status::Failed,
+            message: Some(message.into()),
+            ..ActionResult::ok(Map::default())
+        }
     }
 
     /// Returns a result that is known only after apply, with the reason as its message.
     pub(crate) fn unknown(why: impl Into<String>) -> ActionResult {
-        ActionResult { status: Status::Unknown, changed: Changed::Unknown, message: Some(why.into()), ..ActionResult::ok(Map::default()) }
+        ActionResult {
+            status: Status::Unknown,
+            changed: Changed::Unknown,
+            message: Some(why.into()),
+            ..ActionResult::ok(Map::default())
+        }
     }
 
-    /// Returns the result for an error in the task itself, which `failed_when` cannot override. An error of the kind `Unknown` gives an
-    /// unknown result.
+    /// Returns the result for an error in the task itself, which `failed_when` cannot override. An
+    /// error of the kind `Unknown` gives an unknown result.
     pub(crate) fn broken(error: &Diagnostic) -> ActionResult {
         if error.kind == Kind::Unknown {
             return ActionResult::unknown(error.summary.clone());
@@ -80,7 +89,8 @@ impl ActionResult {
         ActionResult { broken: true, hint, problem, returns, ..ActionResult::failed(message) }
     }
 
-    /// Adds Ansible's `timedout` and `msg` return values to the result of a task that was stopped by its `timeout`.
+    /// Adds Ansible's `timedout` and `msg` return values to the result of a task that was stopped
+    /// by its `timeout`.
     pub(crate) fn timed_out(mut self, limit: std::time::Duration) -> ActionResult {
         let seconds = limit.as_secs();
         let said = format!("Timed out after {seconds} second(s).");
@@ -94,19 +104,27 @@ impl ActionResult {
 
     /// Returns the result for an unreachable host.
     pub(crate) fn unreachable(error: &Diagnostic) -> ActionResult {
-        ActionResult { status: Status::Unreachable, message: Some(error_message(error)), ..ActionResult::broken(error) }
+        ActionResult {
+            status: Status::Unreachable,
+            message: Some(error_message(error)),
+            ..ActionResult::broken(error)
+        }
     }
 }
 
-/// Returns an error's message for results: Ansible's wording if it has one, or else its summary and notes.
+/// Returns an error's message for results: Ansible's wording if it has one, or else its summary and
+/// notes.
 fn error_message(error: &Diagnostic) -> String {
     match &error.said {
         Some(words) => words.clone(),
-        None => error.notes.iter().fold(error.summary.clone(), |text, note| format!("{text}\n{note}")),
+        None => {
+            error.notes.iter().fold(error.summary.clone(), |text, note| format!("{text}\n{note}"))
+        }
     }
 }
 
-/// Converts an agent's response to an action result. `delegate` names the host that the task was delegated to.
+/// Converts an agent's response to an action result. `delegate` names the host that the task was
+/// delegated to.
 pub(crate) fn performed(response: Response, delegate: Option<String>) -> ActionResult {
     let earlier = response.earlier;
     let changed = match response.changes.as_slice() {
@@ -115,7 +133,8 @@ pub(crate) fn performed(response: Response, delegate: Option<String>) -> ActionR
         _ => Changed::Yes,
     };
     let Response { changes, warnings, returns, .. } = response;
-    let done = ActionResult { changed, changes, warnings, delegate, earlier, ..ActionResult::ok(returns) };
+    let done =
+        ActionResult { changed, changes, warnings, delegate, earlier, ..ActionResult::ok(returns) };
     match response.status {
         WireStatus::Done | WireStatus::Skipped => done,
         WireStatus::Failed(failure) => {
@@ -125,12 +144,24 @@ pub(crate) fn performed(response: Response, delegate: Option<String>) -> ActionR
             // on it.
             returns.entry("msg".into()).or_insert_with(|| failure.message.as_str().into());
             let message = match returns.get("rc").and_then(Value::as_int) {
-                Some(code) if failure.message.contains("non-zero return code") => format!("the command exited with code {code}"),
+                Some(code) if failure.message.contains("non-zero return code") => {
+                    format!("the command exited with code {code}")
+                }
                 _ => failure.message,
             };
-            ActionResult { status: Status::Failed, message: Some(message), hint: failure.hint.map(Into::into), returns, ..done }
+            ActionResult {
+                status: Status::Failed,
+                message: Some(message),
+                hint: failure.hint.map(Into::into),
+                returns,
+                ..done
+            }
         }
-        WireStatus::Unknown(what) => ActionResult { changes: done.changes, delegate: done.delegate, ..ActionResult::unknown(what) },
+        WireStatus::Unknown(what) => ActionResult {
+            changes: done.changes,
+            delegate: done.delegate,
+            ..ActionResult::unknown(what)
+        },
         WireStatus::Refused => ActionResult::unknown("the host was not to begin it any more"),
     }
 }

@@ -3,7 +3,8 @@
 use protocol::change::{Action as ChangeAction, Change};
 use protocol::value::Value;
 
-/// Modules whose `diff` is always a list, because they show content and attributes separately. For others, a single change is a dictionary.
+/// Modules whose `diff` is always a list, because they show content and attributes separately. For
+/// others, a single change is a dictionary.
 const LIST_DIFF_MODULES: [&str; 3] = ["copy", "template", "lineinfile"];
 
 /// Converts changes to `before` and `after` entries.
@@ -12,13 +13,22 @@ pub(crate) fn diff(module: &str, changes: &[Change]) -> Value {
         let text = |pick: fn(&protocol::change::Field) -> &Value| -> Value {
             let content = change.fields.iter().find(|f| f.name == "content").map(pick);
             match content {
-                Some(Value::Null) | None if change.fields.iter().any(|f| f.name == "content") => "".into(),
+                Some(Value::Null) | None if change.fields.iter().any(|f| f.name == "content") => {
+                    "".into()
+                }
                 Some(value) => value.clone(),
-                None => Value::map(change.fields.iter().map(|f| (f.name.as_str(), pick(f).clone()))),
+                None => {
+                    Value::map(change.fields.iter().map(|f| (f.name.as_str(), pick(f).clone())))
+                }
             }
         };
-        let before = (change.action != ChangeAction::Create).then(|| ("before_header", Value::str(&change.name)));
-        let others = [("before", text(|f| &f.before)), ("after", text(|f| &f.after)), ("after_header", Value::str(&change.name))];
+        let before = (change.action != ChangeAction::Create)
+            .then(|| ("before_header", Value::str(&change.name)));
+        let others = [
+            ("before", text(|f| &f.before)),
+            ("after", text(|f| &f.after)),
+            ("after_header", Value::str(&change.name)),
+        ];
         Value::map(others.into_iter().chain(before))
     };
     match changes {

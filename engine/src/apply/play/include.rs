@@ -10,16 +10,27 @@ use crate::graph::scheduler::Growth;
 use std::sync::Arc;
 
 /// Adds the steps that the hosts requested. Hosts with the same include run it together.
-pub(crate) fn unfold(run: &Arc<Run>, batch: &Arc<Batch>, step: &Arc<Step>, hosts: &Hosts) -> Growth<Vertex, Edge> {
+pub(crate) fn unfold(
+    run: &Arc<Run>,
+    batch: &Arc<Batch>,
+    step: &Arc<Step>,
+    hosts: &Hosts,
+) -> Growth<Vertex, Edge> {
     let mut requests = batch.take_requests(step.id, hosts);
-    requests.retain(|host, _| run.progress.active(host, &step.context.sections) || step.context.handler && batch.is_forced(run, host));
+    requests.retain(|host, _| {
+        run.progress.active(host, &step.context.sections)
+            || step.context.handler && batch.is_forced(run, host)
+    });
     let mut groups: Vec<(IncludeRequest, Vec<Arc<str>>)> = Vec::new();
     let items = requests.values().flatten().map(|request| request.number + 1).max().unwrap_or(0);
     // Item by item, so that each host keeps its order, and hosts with the same item stay together.
     for number in 0..items {
         let from = groups.len();
         for host in hosts.iter() {
-            let Some(request) = requests.get(host).and_then(|wanted| wanted.iter().find(|request| request.number == number)) else {
+            let Some(request) = requests
+                .get(host)
+                .and_then(|wanted| wanted.iter().find(|request| request.number == number))
+            else {
                 continue;
             };
             match groups[from..].iter_mut().find(|(other, _)| is_same_include(other, request)) {
@@ -31,7 +42,9 @@ pub(crate) fn unfold(run: &Arc<Run>, batch: &Arc<Batch>, step: &Arc<Step>, hosts
     let mut fragments: Vec<Fragment> = Vec::new();
     for (request, members) in groups {
         match expand(run, batch, step, &request) {
-            Ok(unfolded) if unfolded.problems.is_empty() => fragments.push((unfolded.steps, members.into())),
+            Ok(unfolded) if unfolded.problems.is_empty() => {
+                fragments.push((unfolded.steps, members.into()))
+            }
             Ok(unfolded) => {
                 unfolded.problems.into_iter().for_each(|p| run.reject(p));
                 return None;
@@ -43,7 +56,10 @@ pub(crate) fn unfold(run: &Arc<Run>, batch: &Arc<Batch>, step: &Arc<Step>, hosts
         }
     }
     if !run.live {
-        run.package_tasks.include(&batch.instance, fragments.iter().map(|(steps, hosts)| (&steps[..], &hosts[..])));
+        run.package_tasks.include(
+            &batch.instance,
+            fragments.iter().map(|(steps, hosts)| (&steps[..], &hosts[..])),
+        );
     }
     // Hosts that have left the play take no part in synchronization.
     let all = hosts.iter().filter(|host| run.progress.gone(host).is_none()).cloned().collect();

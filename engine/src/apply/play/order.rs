@@ -12,8 +12,14 @@ use crate::vars::{HostScope, lock};
 use language::diagnostic::Diagnostic;
 use std::sync::Arc;
 
-/// Returns the extension of the graph that inserts these steps after the current node, before the nodes that wait for it.
-pub(crate) fn grow(run: &Arc<Run>, batch: &Arc<Batch>, fragments: Vec<Fragment>, all: Hosts) -> Growth<Vertex, Edge> {
+/// Returns the extension of the graph that inserts these steps after the current node, before the
+/// nodes that wait for it.
+pub(crate) fn grow(
+    run: &Arc<Run>,
+    batch: &Arc<Batch>,
+    fragments: Vec<Fragment>,
+    all: Hosts,
+) -> Growth<Vertex, Edge> {
     fragments.iter().for_each(|(steps, _)| lock(&batch.outlook).take_in(steps));
     let (run, batch) = (run.clone(), batch.clone());
     Some(Box::new(move |dag, at| {
@@ -21,9 +27,15 @@ pub(crate) fn grow(run: &Arc<Run>, batch: &Arc<Batch>, fragments: Vec<Fragment>,
         let after = dag::successors(dag, at);
         // If only some hosts get new steps, the others wait for them, unless those steps affect no
         // other host.
-        let meets = |step: &Arc<Step>| step.is_include() || dag::observes(step, &order) || (order.once)(step) || (order.meets)(step);
+        let meets = |step: &Arc<Step>| {
+            step.is_include()
+                || dag::observes(step, &order)
+                || (order.once)(step)
+                || (order.meets)(step)
+        };
         let parted = |(_, hosts): &Fragment| hosts.len() < all.len();
-        let together = batch.strategy == Strategy::Linear && fragments.iter().any(|f| parted(f) && f.0.iter().any(meets));
+        let together = batch.strategy == Strategy::Linear
+            && fragments.iter().any(|f| parted(f) && f.0.iter().any(meets));
         let entry = if together { dag::barrier(dag, at, &all) } else { at };
         let tails = dag::append(dag, &fragments, Some(entry), &order);
         dag::insert(dag, &after, tails, together);
@@ -32,7 +44,12 @@ pub(crate) fn grow(run: &Arc<Run>, batch: &Arc<Batch>, fragments: Vec<Fragment>,
 
 /// Wraps the graph extension of an include or flush so that the new steps get turns directly after
 /// `parent`.
-pub(crate) fn with_turns(run: Arc<Run>, batch: Arc<Batch>, parent: Option<Ticket>, growth: Growth<Vertex, Edge>) -> Growth<Vertex, Edge> {
+pub(crate) fn with_turns(
+    run: Arc<Run>,
+    batch: Arc<Batch>,
+    parent: Option<Ticket>,
+    growth: Growth<Vertex, Edge>,
+) -> Growth<Vertex, Edge> {
     let grow = growth?;
     Some(Box::new(move |dag, at| {
         let first = dag.node_count();
@@ -42,7 +59,13 @@ pub(crate) fn with_turns(run: Arc<Run>, batch: Arc<Batch>, parent: Option<Ticket
 }
 
 /// Assigns turns to the nodes from index `first` onwards.
-pub(crate) fn add_turns(run: &Run, batch: &Batch, dag: &Dag, first: usize, parent: Option<&Ticket>) {
+pub(crate) fn add_turns(
+    run: &Run,
+    batch: &Batch,
+    dag: &Dag,
+    first: usize,
+    parent: Option<&Ticket>,
+) {
     if let Some(turns) = &batch.turns {
         turns.add(dag, first, parent, |step, previous| turn_rule(run, step, previous));
     }
@@ -60,10 +83,17 @@ pub(crate) fn waiting_rules<'a>(run: &'a Arc<Run>, batch: &'a Arc<Batch>) -> Ord
             return true;
         }
         let Some(node) = step.context.nearest("run_once") else { return false };
-        let scope = HostScope::of_run(&run.fleet).in_play(batch.instance.clone()).in_context(step.context.clone());
+        let scope = HostScope::of_run(&run.fleet)
+            .in_play(batch.instance.clone())
+            .in_context(step.context.clone());
         let says_yes = run.says_yes(node, &scope.shared());
         if says_yes && batch.strategy == Strategy::Free {
-            run.warn(Diagnostic::input("`run_once` has no effect where hosts go on their own: each runs this task").at(node.place()));
+            run.warn(
+                Diagnostic::input(
+                    "`run_once` has no effect where hosts go on their own: each runs this task",
+                )
+                .at(node.place()),
+            );
             return false;
         }
         says_yes
@@ -73,7 +103,15 @@ pub(crate) fn waiting_rules<'a>(run: &'a Arc<Run>, batch: &'a Arc<Batch>) -> Ord
         false => lock(&batch.outlook).needs(step, &batch.instance),
     };
     let here = is_here(run, batch);
-    let fatal = |step: &Step| run.settings.any_errors_fatal || step.context.nearest("any_errors_fatal").is_some();
+    let fatal = |step: &Step| {
+        run.settings.any_errors_fatal || step.context.nearest("any_errors_fatal").is_some()
+    };
     let meets = move |step: &Step| batch.max_fail_percentage.is_some() || fatal(step);
-    Order { strategy: batch.strategy, needs: Box::new(needs), here, once: Box::new(once), meets: Box::new(meets) }
+    Order {
+        strategy: batch.strategy,
+        needs: Box::new(needs),
+        here,
+        once: Box::new(once),
+        meets: Box::new(meets),
+    }
 }

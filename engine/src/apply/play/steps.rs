@@ -17,16 +17,24 @@ use std::sync::Arc;
 
 /// Executes one node of a play's graph: a step, a barrier, an include or a handler flush. Returns
 /// the nodes to add to the graph, if any. `way` lets the host's next step start early.
-pub(crate) async fn visit(run: Arc<Run>, batch: Arc<Batch>, vertex: Vertex, way: Continuation) -> Growth<Vertex, Edge> {
+pub(crate) async fn visit(
+    run: Arc<Run>,
+    batch: Arc<Batch>,
+    vertex: Vertex,
+    way: Continuation,
+) -> Growth<Vertex, Edge> {
     let is_barrier = matches!(vertex, Vertex::Gate | Vertex::Barrier { .. });
-    let ticket = batch.turns.as_ref().filter(|_| !is_barrier).and_then(|turns| turns.ticket(way.node()));
+    let ticket =
+        batch.turns.as_ref().filter(|_| !is_barrier).and_then(|turns| turns.ticket(way.node()));
     if let Some(ticket) = ticket.as_ref().filter(|_| !matches!(vertex, Vertex::Run { .. })) {
         ticket.wait_until_open().await;
     }
     if run.stopped() {
         match &vertex {
             Vertex::Run { step, host, .. } => leave_undone(&run, step, std::slice::from_ref(host)),
-            Vertex::Once { step, hosts } | Vertex::Unfold { step, hosts } => leave_undone(&run, step, hosts),
+            Vertex::Once { step, hosts } | Vertex::Unfold { step, hosts } => {
+                leave_undone(&run, step, hosts)
+            }
             Vertex::Gate | Vertex::Barrier { .. } | Vertex::Meet { .. } => {}
         }
         return None;
@@ -49,8 +57,15 @@ pub(crate) async fn visit(run: Arc<Run>, batch: Arc<Batch>, vertex: Vertex, way:
         }
         Vertex::Once { step, hosts } => {
             run.queues.drain(&hosts).await;
-            let active: Vec<Arc<str>> = hosts.iter().filter(|host| batch.may_run_once(&run, &step, host)).cloned().collect();
-            hosts.iter().filter(|host| active.first() != Some(host)).for_each(|host| run.note_unreached(host, &step));
+            let active: Vec<Arc<str>> = hosts
+                .iter()
+                .filter(|host| batch.may_run_once(&run, &step, host))
+                .cloned()
+                .collect();
+            hosts
+                .iter()
+                .filter(|host| active.first() != Some(host))
+                .for_each(|host| run.note_unreached(host, &step));
             if let Some(first) = active.first().cloned() {
                 let slot = run.queues.push(&first, None, ticket, batch.instance.batch.len());
                 batch.step(&run, &step, &first, &active, &slot).await;
@@ -73,12 +88,24 @@ impl Batch {
     /// Returns true if a `run_once` step applies to this host. For a handler, that means the host
     /// notified it.
     fn may_run_once(&self, run: &Run, step: &Step, host: &str) -> bool {
-        let is_notified = if let StepKind::Handler(_, number) = step.kind { run.progress.is_notified(host, number) } else { true };
-        is_notified && (takes_part(run, step, host) || step.context.handler && self.is_forced(run, host))
+        let is_notified = if let StepKind::Handler(_, number) = step.kind {
+            run.progress.is_notified(host, number)
+        } else {
+            true
+        };
+        is_notified
+            && (takes_part(run, step, host) || step.context.handler && self.is_forced(run, host))
     }
 
     /// Runs a step on a host. A handler with `run_once` runs for all of `for_hosts`.
-    async fn step(self: &Arc<Batch>, run: &Arc<Run>, step: &Arc<Step>, host: &Arc<str>, for_hosts: &[Arc<str>], slot: &QueueSlot) {
+    async fn step(
+        self: &Arc<Batch>,
+        run: &Arc<Run>,
+        step: &Arc<Step>,
+        host: &Arc<str>,
+        for_hosts: &[Arc<str>],
+        slot: &QueueSlot,
+    ) {
         match &step.kind {
             StepKind::Flush(_) => {}
             StepKind::BlockEnd(block) => {
@@ -91,8 +118,12 @@ impl Batch {
             }
             StepKind::Handler(_, number) => {
                 slot.wait_for_earlier().await;
-                let may = self.is_forced(run, host) || run.progress.active(host, &step.context.sections);
-                let notified = for_hosts.iter().filter(|h| may && run.progress.take_notified(h, *number)).count();
+                let may =
+                    self.is_forced(run, host) || run.progress.active(host, &step.context.sections);
+                let notified = for_hosts
+                    .iter()
+                    .filter(|h| may && run.progress.take_notified(h, *number))
+                    .count();
                 if notified > 0 && self.is_wanted(run, step).await {
                     slot.wait_for_turn().await;
                     let snapshot = slot.snapshot(false, false).await;
@@ -100,7 +131,9 @@ impl Batch {
                         // The run was stopped before the handler began, so it remains pending.
                         return;
                     }
-                    let well = |host: &&Arc<str>| run.progress.gone(host).is_none_or(|why| why == HostExit::Ended);
+                    let well = |host: &&Arc<str>| {
+                        run.progress.gone(host).is_none_or(|why| why == HostExit::Ended)
+                    };
                     for host in for_hosts.iter().filter(well) {
                         self.handled(run, host, *number).await;
                     }
@@ -110,12 +143,15 @@ impl Batch {
                 let mut may_begin = pipelining::may_speculate(run, step);
                 loop {
                     let snapshot = slot.snapshot(may_begin, step.is_include()).await;
-                    let runs = takes_part(run, step, host) || step.context.handler && self.is_forced(run, host);
+                    let runs = takes_part(run, step, host)
+                        || step.context.handler && self.is_forced(run, host);
                     let runs = runs && self.is_wanted(run, step).await;
                     if runs && !knows_facts(run, task, host) {
                         match task::perform(run, self, step, host, slot, &snapshot).await {
                             Ok(_) => return,
-                            Err(early) if early.depends_on_pending_hosts => slot.wait_for_turn().await,
+                            Err(early) if early.depends_on_pending_hosts => {
+                                slot.wait_for_turn().await
+                            }
                             Err(_) if snapshot.is_next || run.stopped() => {
                                 leave_undone(run, step, std::slice::from_ref(host));
                                 return;
@@ -153,12 +189,19 @@ impl Batch {
         snapshot: &Snapshot,
         runs: bool,
     ) {
-        if matches!(run.progress.gone(host), Some(HostExit::Failed | HostExit::Unreachable | HostExit::Stale)) {
+        if matches!(
+            run.progress.gone(host),
+            Some(HostExit::Failed | HostExit::Unreachable | HostExit::Stale)
+        ) {
             leave_undone(run, step, std::slice::from_ref(host));
         } else if !runs && !run.progress.has_run(host, step.context.role.as_ref()) {
             run.note_unreached(host, step);
         }
-        if !run.live && !runs && unknown::rescues(step) && run.progress.rescues_failed_change(host, &step.context.sections) {
+        if !run.live
+            && !runs
+            && unknown::rescues(step)
+            && run.progress.rescues_failed_change(host, &step.context.sections)
+        {
             unknown::imagine(run, self, step, host, slot, snapshot).await;
         }
     }
@@ -184,9 +227,13 @@ pub(crate) fn takes_part(run: &Run, step: &Step, host: &str) -> bool {
 /// Records a task that hosts did not reach, so that the remaining work can be reported.
 fn leave_undone(run: &Run, step: &Step, hosts: &[Arc<str>]) {
     let StepKind::Task(task) = &step.kind else { return };
-    if step.module() == "meta" || step.context.sections.iter().any(|section| section.part == Part::Rescue) {
+    if step.module() == "meta"
+        || step.context.sections.iter().any(|section| section.part == Part::Rescue)
+    {
         return;
     }
-    let name = || task.name.as_ref().map_or_else(|| task.action.module.clone(), |name| name.raw().to_string());
+    let name = || {
+        task.name.as_ref().map_or_else(|| task.action.module.clone(), |name| name.raw().to_string())
+    };
     hosts.iter().for_each(|host| run.progress.leave_undone(host, name));
 }

@@ -24,7 +24,8 @@ const TRY: Duration = Duration::from_secs(40);
 /// The delay between attempts.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// Prints the ports that sshd listens on.
-const LIST_SSH_PORTS: &str = "PATH=$PATH:/usr/sbin:/sbin; sshd -T 2>/dev/null | sed -n 's/^port //p'";
+const LIST_SSH_PORTS: &str =
+    "PATH=$PATH:/usr/sbin:/sbin; sshd -T 2>/dev/null | sed -n 's/^port //p'";
 
 /// The variable that disables the lockout guard for a host.
 pub(crate) const ALLOW_LOCKOUT: &str = "engine_allow_lockout";
@@ -46,7 +47,8 @@ pub(crate) struct AccessChanges {
 }
 
 impl AccessChanges {
-    /// Records that a change which may lock out logins was made over this connection and `become` user, to be checked later.
+    /// Records that a change which may lock out logins was made over this connection and `become`
+    /// user, to be checked later.
     pub(crate) fn note(&self, connection: &Connection, user: Option<&Become>) {
         let mut all = lock(&self.unchecked);
         if !all.iter().any(|(known, by)| known == connection && by.as_ref() == user) {
@@ -77,15 +79,24 @@ impl AccessChanges {
 }
 
 impl Run {
-    /// Returns the ID under which a host keeps rollback data for changes that may lock out logins, or `None` unless the connection is SSH.
+    /// Returns the ID under which a host keeps rollback data for changes that may lock out logins,
+    /// or `None` unless the connection is SSH.
     pub(crate) fn access(&self, connection: &Connection) -> Option<String> {
         connection.kind.ssh().map(|_| self.access_name())
     }
 
-    /// Schedules a login check if a `raw` command, for which the host keeps no rollback data, may affect SSH access. Devices without a
-    /// shell, where no agent works, are not checked.
-    pub(in crate::apply) fn note_raw(&self, connection: &Connection, user: Option<&Become>, line: &str) {
-        let has_shell = || user.is_some() || self.remotes.ways(&connection.host).iter().any(|(known, _)| known == connection);
+    /// Schedules a login check if a `raw` command, for which the host keeps no rollback data, may
+    /// affect SSH access. Devices without a shell, where no agent works, are not checked.
+    pub(in crate::apply) fn note_raw(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+        line: &str,
+    ) {
+        let has_shell = || {
+            user.is_some()
+                || self.remotes.ways(&connection.host).iter().any(|(known, _)| known == connection)
+        };
         if self.access(connection).is_some() && host::may_decide_access(line) && has_shell() {
             self.access_changes.note(connection, user);
         }
@@ -105,12 +116,14 @@ impl Run {
         self.check_access(true).await
     }
 
-    /// Like `see_to_access`, for a run that is aborted. An agent may still be busy with a task, so no firewall port is opened.
+    /// Like `see_to_access`, for a run that is aborted. An agent may still be busy with a task, so
+    /// no firewall port is opened.
     pub(crate) async fn check_access_before_abort(&self) -> Result<(), Vec<Diagnostic>> {
         self.check_access(false).await
     }
 
-    /// Returns true if the run has made changes that may lock out logins, and has not checked them yet.
+    /// Returns true if the run has made changes that may lock out logins, and has not checked them
+    /// yet.
     pub(crate) fn has_unchecked_access(&self) -> bool {
         !lock(&self.access_changes.unchecked).is_empty()
     }
@@ -120,7 +133,10 @@ impl Run {
         let early = std::mem::take(&mut *lock(&self.access_changes.early));
         let early = futures::future::join_all(early).await;
         let hosts = self.access_changes.take();
-        let shut = futures::future::join_all(hosts.iter().map(|(host, ways)| self.check_logins(host, ways, may_open_port))).await;
+        let shut = futures::future::join_all(
+            hosts.iter().map(|(host, ways)| self.check_logins(host, ways, may_open_port)),
+        )
+        .await;
         lockouts.extend(early.into_iter().filter_map(Result::ok).chain(shut).flatten());
         if lockouts.is_empty() { Ok(()) } else { Err(lockouts.clone()) }
     }
@@ -143,7 +159,9 @@ impl Run {
                 Ok(kept) => Some(run.shut(&host, &kept, None)),
                 Err(_) => {
                     // The host may be rebooting. Check again at the end of the run.
-                    ways.iter().for_each(|(connection, user)| run.access_changes.note(connection, user.as_ref()));
+                    ways.iter().for_each(|(connection, user)| {
+                        run.access_changes.note(connection, user.as_ref())
+                    });
                     None
                 }
             }
@@ -157,12 +175,17 @@ impl Run {
         let ask = async |ways: &[Login]| {
             // The agent that planned last has seen all planned changes.
             let (connection, user) = ways.last()?;
-            tokio::time::timeout(TRY, self.remotes.would_shut(connection, user.as_ref())).await.ok()?.ok()?
+            tokio::time::timeout(TRY, self.remotes.would_shut(connection, user.as_ref()))
+                .await
+                .ok()?
+                .ok()?
         };
         let told = futures::future::join_all(hosts.iter().map(|(_, ways)| ask(ways))).await;
         for ((host, _), what) in hosts.iter().zip(told) {
             if let Some(what) = what {
-                let warning = Diagnostic::input(format!("nobody could log in to {host} any more: {what}, as no rule lets it in"));
+                let warning = Diagnostic::input(format!(
+                    "nobody could log in to {host} any more: {what}, as no rule lets it in"
+                ));
                 self.warn(warning.hint("add a task that opens the port of ssh; else an apply leaves it open, or puts back what was there"));
             }
         }
@@ -171,7 +194,12 @@ impl Run {
     /// Checks that a host still accepts new logins. If not, tries opening its firewall for SSH,
     /// then sshd's other ports, then rolls the changes back. Returns an error if the host was
     /// locked out, and otherwise `None`, possibly after a warning.
-    async fn check_logins(&self, host: &str, ways: &[Login], may_open_port: bool) -> Option<Diagnostic> {
+    async fn check_logins(
+        &self,
+        host: &str,
+        ways: &[Login],
+        may_open_port: bool,
+    ) -> Option<Diagnostic> {
         if lock(&self.access_changes.allowed).contains(host) {
             let restored = self.keep_changes(ways).await;
             return (!restored.is_empty()).then(|| self.shut(host, &restored, None));
@@ -185,9 +213,15 @@ impl Run {
         // A host that does not respond at all is down or rebooting, which does not mean that the
         // changes locked it out.
         let standing = self.remotes.ways(host);
-        let ways: Vec<Login> = ways.iter().filter(|way| standing.iter().any(|(connection, _)| *connection == way.0)).cloned().collect();
+        let ways: Vec<Login> = ways
+            .iter()
+            .filter(|way| standing.iter().any(|(connection, _)| *connection == way.0))
+            .cloned()
+            .collect();
         if ways.is_empty() {
-            let warning = Diagnostic::input(format!("{host} does not answer any more: whether this run has shut it is not known"));
+            let warning = Diagnostic::input(format!(
+                "{host} does not answer any more: whether this run has shut it is not known"
+            ));
             self.warn(warning.note(why.summary.clone()));
             return None;
         }
@@ -196,17 +230,22 @@ impl Run {
             && let Some(open) = self.let_in(ways).await
             && self.enter(ways, None).await.is_ok()
         {
-            let warning = Diagnostic::input(format!("the firewall of {host} would have shut everybody out: {open} was left open for ssh"));
+            let warning = Diagnostic::input(format!(
+                "the firewall of {host} would have shut everybody out: {open} was left open for ssh"
+            ));
             self.warn(warning.hint("add a task that opens it before the firewall is turned on"));
             return None;
         }
         // sshd listens on these ports but rejects this user, or the user cannot become root.
-        let mut refusing_ports: Vec<Option<u16>> = is_refusal(&why).then_some(None).into_iter().collect();
+        let mut refusing_ports: Vec<Option<u16>> =
+            is_refusal(&why).then_some(None).into_iter().collect();
         for port in self.other_ssh_ports(ways).await {
             match self.enter(ways, Some(port)).await {
                 Ok(kept) if !kept.is_empty() => return Some(self.shut(host, &kept, None)),
                 Ok(_) => {
-                    let warning = Diagnostic::input(format!("{host} lets nobody in where this run came in, but does at port {port}"));
+                    let warning = Diagnostic::input(format!(
+                        "{host} lets nobody in where this run came in, but does at port {port}"
+                    ));
                     self.warn(warning.hint(format!("set `ansible_port: {port}` for it")));
                     return None;
                 }
@@ -218,7 +257,9 @@ impl Run {
             if !restored.is_empty() {
                 return Some(self.shut(host, &restored, None));
             }
-            let warning = Diagnostic::input(format!("{host} no longer accepts the login that this run used, but `{user}` can log in"));
+            let warning = Diagnostic::input(format!(
+                "{host} no longer accepts the login that this run used, but `{user}` can log in"
+            ));
             let port = port.map(|port| format!(" and `ansible_port: {port}`")).unwrap_or_default();
             self.warn(warning.hint(format!("set `ansible_user: {user}`{port} for later runs")));
             return None;
@@ -227,21 +268,33 @@ impl Run {
         let mut kept = Vec::new();
         for (connection, user) in ways {
             if let Ok(Ok(RollbackState::PutBack(what))) =
-                tokio::time::timeout(TRY, self.remotes.put_back(connection, user.as_ref(), &name)).await
+                tokio::time::timeout(TRY, self.remotes.put_back(connection, user.as_ref(), &name))
+                    .await
             {
                 kept.extend(what);
             }
         }
-        Some(self.shut(host, &kept, self.enter(ways, None).await.err().map(|_| why.summary.as_str())))
+        Some(self.shut(
+            host,
+            &kept,
+            self.enter(ways, None).await.err().map(|_| why.summary.as_str()),
+        ))
     }
 
     /// Logs in over a new connection, on `port` if given, as every user who made a change, retrying
-    /// for up to `LOGIN_RETRY_TIMEOUT`. Returns what the host has rolled back in the meantime, or the login
-    /// error.
-    async fn enter(&self, ways: &[Login], port: Option<u16>) -> Result<Vec<String>, Box<Diagnostic>> {
+    /// for up to `LOGIN_RETRY_TIMEOUT`. Returns what the host has rolled back in the meantime, or
+    /// the login error.
+    async fn enter(
+        &self,
+        ways: &[Login],
+        port: Option<u16>,
+    ) -> Result<Vec<String>, Box<Diagnostic>> {
         let mut connections: Vec<Connection> = Vec::new();
         // The run itself may have switched to another port or user.
-        let others = ways.first().map(|(connection, _)| self.remotes.ways(&connection.host)).unwrap_or_default();
+        let others = ways
+            .first()
+            .map(|(connection, _)| self.remotes.ways(&connection.host))
+            .unwrap_or_default();
         for (connection, _) in ways.iter().chain(&others) {
             let mut anew = connection.anew();
             if let (Some(ssh), Some(_)) = (anew.kind.ssh_mut(), port) {
@@ -266,32 +319,53 @@ impl Run {
             // A denied login will be denied again, and sshd blocks clients that retry too often.
             let is_final = refused.as_ref().is_none_or(|why| is_denied(why));
             if is_final || began.elapsed() >= LOGIN_RETRY_TIMEOUT {
-                return Err(refused.unwrap_or_else(|| Box::new(Diagnostic::new(Kind::Unreachable, "no way is known"))));
+                return Err(refused.unwrap_or_else(|| {
+                    Box::new(Diagnostic::new(Kind::Unreachable, "no way is known"))
+                }));
             }
             tokio::time::sleep(RETRY_INTERVAL).await;
         }
     }
 
-    /// Logs in over this connection as each user of `ways` and cancels the pending rollback. Returns what the host has rolled back already.
-    async fn log_in_over(&self, connection: &Connection, ways: &[Login]) -> Result<Vec<String>, Box<Diagnostic>> {
+    /// Logs in over this connection as each user of `ways` and cancels the pending rollback.
+    /// Returns what the host has rolled back already.
+    async fn log_in_over(
+        &self,
+        connection: &Connection,
+        ways: &[Login],
+    ) -> Result<Vec<String>, Box<Diagnostic>> {
         let (name, mut kept) = (self.access_name(), Vec::new());
         for (_, user) in ways {
             let look = self.remotes.look_at_guard(connection, user.as_ref(), &name, true);
-            let silent = |_| Box::new(Diagnostic::new(Kind::Unreachable, format!("{} does not answer", connection.host)));
-            if let RollbackState::PutBack(what) = tokio::time::timeout(TRY, look).await.map_err(silent)?? {
+            let silent = |_| {
+                Box::new(Diagnostic::new(
+                    Kind::Unreachable,
+                    format!("{} does not answer", connection.host),
+                ))
+            };
+            if let RollbackState::PutBack(what) =
+                tokio::time::timeout(TRY, look).await.map_err(silent)??
+            {
                 kept.extend(what);
             }
         }
         Ok(kept)
     }
 
-    /// Cancels the pending rollback over the existing connections. Returns what the host has rolled back already.
+    /// Cancels the pending rollback over the existing connections. Returns what the host has rolled
+    /// back already.
     async fn keep_changes(&self, ways: &[Login]) -> Vec<String> {
         let mut restored = Vec::new();
-        for way in ways.iter().filter(|way| self.remotes.ways(&way.0.host).iter().any(|(connection, _)| *connection == way.0)) {
+        for way in ways.iter().filter(|way| {
+            self.remotes.ways(&way.0.host).iter().any(|(connection, _)| *connection == way.0)
+        }) {
             match self.log_in_over(&way.0, std::slice::from_ref(way)).await {
                 Ok(resources) => restored.extend(resources),
-                Err(error) => tracing::debug!(host = way.0.host, error = error.summary, "the rollback was not cancelled"),
+                Err(error) => tracing::debug!(
+                    host = way.0.host,
+                    error = error.summary,
+                    "the rollback was not cancelled"
+                ),
             }
         }
         restored
@@ -314,11 +388,20 @@ impl Run {
         let mut ports = Vec::new();
         for (connection, user) in ways {
             let Some(ssh) = connection.kind.ssh() else { continue };
-            let Ok(Ok(output)) = tokio::time::timeout(TRY, self.remotes.raw(connection, user.as_ref(), LIST_SSH_PORTS)).await else {
+            let Ok(Ok(output)) = tokio::time::timeout(
+                TRY,
+                self.remotes.raw(connection, user.as_ref(), LIST_SSH_PORTS),
+            )
+            .await
+            else {
                 continue;
             };
             let text = output.text();
-            ports.extend(text.lines().filter_map(|line| line.trim().parse::<u16>().ok()).filter(|port| *port != ssh.port.unwrap_or(22)));
+            ports.extend(
+                text.lines()
+                    .filter_map(|line| line.trim().parse::<u16>().ok())
+                    .filter(|port| *port != ssh.port.unwrap_or(22)),
+            );
         }
         ports.sort_unstable();
         ports.dedup();
@@ -335,9 +418,13 @@ impl Run {
             (_, Some(_)) => "and does so though what was there was put back",
             (_, None) => "and what was there was put back",
         };
-        let error = Diagnostic::new(Kind::Failed, format!("{host} let nobody in any more after this run's changes, {did}"));
+        let error = Diagnostic::new(
+            Kind::Failed,
+            format!("{host} let nobody in any more after this run's changes, {did}"),
+        );
         let error = kept.iter().fold(error, |error, what| error.note(format!("as before: {what}")));
-        let error = still.iter().fold(error, |error, why| error.note(format!("a new connection: {why}")));
+        let error =
+            still.iter().fold(error, |error, why| error.note(format!("a new connection: {why}")));
         error.hint("do the changes let ssh in, from here, as the user who logs in?").hint(format!(
             "if the lockout is intended, set `{ALLOW_LOCKOUT}: true` for the host or the play, or pass `-e {ALLOW_LOCKOUT}=true`"
         ))
@@ -352,6 +439,8 @@ fn is_denied(error: &Diagnostic) -> bool {
 /// Returns true if sshd responded, in which case another account may be able to log in. For an
 /// account that is expired or has no shell, sshd closes the session.
 fn is_refusal(error: &Diagnostic) -> bool {
-    let is_network_error = |line: &String| ["timed out", "Connection refused", "No route"].iter().any(|words| line.contains(words));
+    let is_network_error = |line: &String| {
+        ["timed out", "Connection refused", "No route"].iter().any(|words| line.contains(words))
+    };
     is_denied(error) || !error.notes.iter().any(is_network_error)
 }

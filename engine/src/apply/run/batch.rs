@@ -67,10 +67,20 @@ impl Batch {
 
     /// Propagates a failure to the enclosing blocks in `sections`, or removes the host from the
     /// play. Returns true if a `rescue` follows.
-    pub(crate) fn fail_host(&self, run: &Run, host: &str, sections: &[Section], is_handler: bool, failure: Map) -> bool {
+    pub(crate) fn fail_host(
+        &self,
+        run: &Run,
+        host: &str,
+        sections: &[Section],
+        is_handler: bool,
+        failure: Map,
+    ) -> bool {
         let is_rescued = run.progress.fail(host, sections, failure);
         if !is_rescued {
-            self.forced_handlers.iter().filter(|_| is_handler).for_each(|forced| forced.record_handler_failure(host));
+            self.forced_handlers
+                .iter()
+                .filter(|_| is_handler)
+                .for_each(|forced| forced.record_handler_failure(host));
             // The host leaves `ansible_play_hosts` immediately, even if it still has an `always`
             // section to run.
             write(&self.instance.gone).insert(host.to_string());
@@ -83,11 +93,27 @@ impl Batch {
         if lock(&self.fatal).remove(&step.id) {
             // This includes hosts that are waiting after the step's `rescue` because they did not
             // need it.
-            for host in self.instance.batch.iter().filter(|host| !run.progress.has_failed_in(host, &step.context.sections)) {
-                self.fail_host(run, host, &step.context.sections, step.context.handler, Map::default());
+            for host in self
+                .instance
+                .batch
+                .iter()
+                .filter(|host| !run.progress.has_failed_in(host, &step.context.sections))
+            {
+                self.fail_host(
+                    run,
+                    host,
+                    &step.context.sections,
+                    step.context.handler,
+                    Map::default(),
+                );
             }
         }
-        let failed = self.instance.batch.iter().filter(|h| run.progress.gone(h).is_some_and(|g| g != HostExit::Ended)).count();
+        let failed = self
+            .instance
+            .batch
+            .iter()
+            .filter(|h| run.progress.gone(h).is_some_and(|g| g != HostExit::Ended))
+            .count();
         let percentage = failed as f64 * 100.0 / self.size().max(1) as f64;
         if self.max_fail_percentage.is_some_and(|max| percentage > max) {
             if !run.exceeded_max_failures.swap(true, Ordering::Relaxed) {
@@ -122,7 +148,8 @@ impl Batch {
         self.play_ended.store(true, Ordering::Relaxed);
     }
 
-    /// Adds the host to the play's set of departed hosts if it has failed, become unreachable or otherwise left the run.
+    /// Adds the host to the play's set of departed hosts if it has failed, become unreachable or
+    /// otherwise left the run.
     pub(crate) fn note_gone(&self, run: &Run, host: &str) {
         if run.progress.gone(host).is_some() {
             write(&self.instance.gone).insert(host.to_string());

@@ -38,10 +38,17 @@ impl Confirmation {
         if let Some((.., known)) = lock(&self.answers).iter().find(same) {
             return *known;
         }
-        let own = task.name.as_ref().map_or_else(|| task.action.module.clone(), |name| name.raw().to_string());
-        let role = step.context.role.as_ref().map(|role| format!("{} : ", role.name)).unwrap_or_default();
+        let own = task
+            .name
+            .as_ref()
+            .map_or_else(|| task.action.module.clone(), |name| name.raw().to_string());
+        let role =
+            step.context.role.as_ref().map(|role| format!("{} : ", role.name)).unwrap_or_default();
         let kind = if matches!(step.kind, StepKind::Handler(..)) { "HANDLER" } else { "TASK" };
-        let question = format!("Perform task: {kind}: {} (N)o/(y)es/(c)ontinue: ", line(&format!("{role}{own}")));
+        let question = format!(
+            "Perform task: {kind}: {} (N)o/(y)es/(c)ontinue: ",
+            line(&format!("{role}{own}"))
+        );
         let answer = tokio::task::spawn_blocking(move || ask(&question)).await.unwrap_or_default();
         let (runs, ends) = verdict(&answer);
         *lock(&self.goes_on) = ends;
@@ -60,7 +67,8 @@ fn ask(question: &str) -> String {
     line
 }
 
-/// Parses an answer to `--step` into whether to run this task, and whether to run all later ones without asking.
+/// Parses an answer to `--step` into whether to run this task, and whether to run all later ones
+/// without asking.
 fn verdict(answer: &str) -> (bool, bool) {
     match answer.trim().to_lowercase().as_str() {
         "y" | "yes" => (true, false),
@@ -74,6 +82,17 @@ mod tests {
     #[test]
     fn no_is_the_usual_answer() {
         let all = ["y\n", "Yes", "c", "continue\r\n", "n", "", "maybe"].map(super::verdict);
-        assert_eq!(all, [(true, false), (true, false), (true, true), (true, true), (false, false), (false, false), (false, false)]);
+        assert_eq!(
+            all,
+            [
+                (true, false),
+                (true, false),
+                (true, true),
+                (true, true),
+                (false, false),
+                (false, false),
+                (false, false)
+            ]
+        );
     }
 }

@@ -39,7 +39,8 @@ impl GroupedWarnings {
     }
 }
 
-/// Joins host names with commas, shortening a long list to the first `MAX_LISTED_HOSTS` and "and N more".
+/// Joins host names with commas, shortening a long list to the first `MAX_LISTED_HOSTS` and "and N
+/// more".
 fn named(hosts: &[String]) -> String {
     match hosts.len().checked_sub(MAX_LISTED_HOSTS) {
         None | Some(0 | 1) => hosts.join(", "),
@@ -55,7 +56,11 @@ mod tests {
     fn many_hosts_are_counted() {
         let hosts: Vec<String> = (1..=20).map(|number| format!("h{number}")).collect();
         assert_eq!(named(&hosts[..2]), "h1, h2");
-        assert_eq!(named(&hosts[..9]), hosts[..9].join(", "), "one more name is as short as its number");
+        assert_eq!(
+            named(&hosts[..9]),
+            hosts[..9].join(", "),
+            "one more name is as short as its number"
+        );
         assert_eq!(named(&hosts), format!("{} and 12 more", hosts[..8].join(", ")));
     }
 }

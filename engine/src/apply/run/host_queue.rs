@@ -105,14 +105,30 @@ impl Snapshot {
 impl HostQueues {
     /// Adds a step to the queue of a host in a batch of `batch_size` hosts. `continuation` lets the
     /// next step start.
-    pub(crate) fn push(&self, host: &Arc<str>, continuation: Option<Continuation>, ticket: Option<Ticket>, batch_size: usize) -> QueueSlot {
+    pub(crate) fn push(
+        &self,
+        host: &Arc<str>,
+        continuation: Option<Continuation>,
+        ticket: Option<Ticket>,
+        batch_size: usize,
+    ) -> QueueSlot {
         let waits = ticket.as_ref().is_some_and(|ticket| ticket.rule() != TurnRule::Unobservable);
-        let window = if waits { MAX_IN_FLIGHT.min(MAX_WAITING_FOR_TURNS / batch_size) } else { MAX_IN_FLIGHT };
+        let window = if waits {
+            MAX_IN_FLIGHT.min(MAX_WAITING_FOR_TURNS / batch_size)
+        } else {
+            MAX_IN_FLIGHT
+        };
         let queue = lock(&self.0).entry(host.clone()).or_default().clone();
         let mut state = lock(&queue.state);
         state.last += 1;
         let number = state.last;
-        state.in_flight.push_back(InFlight { number, window, effects: None, route: None, waiting: Vec::new() });
+        state.in_flight.push_back(InFlight {
+            number,
+            window,
+            effects: None,
+            route: None,
+            waiting: Vec::new(),
+        });
         drop(state);
         QueueSlot { queue, number, continuation, ticket }
     }
@@ -146,7 +162,8 @@ impl QueueSlot {
         }
     }
 
-    /// Waits until all hosts have finished the earlier steps, even if the step was not expected to need that.
+    /// Waits until all hosts have finished the earlier steps, even if the step was not expected to
+    /// need that.
     pub(crate) async fn wait_for_turn(&self) {
         if let Some(ticket) = &self.ticket {
             ticket.wait_until_open().await;
@@ -155,7 +172,9 @@ impl QueueSlot {
 
     /// Returns true if the step has to wait for its turn, and must not change anything yet.
     pub(crate) fn is_before_turn(&self) -> bool {
-        self.ticket.as_ref().is_some_and(|ticket| ticket.rule() != TurnRule::Unobservable && !ticket.is_open())
+        self.ticket
+            .as_ref()
+            .is_some_and(|ticket| ticket.rule() != TurnRule::Unobservable && !ticket.is_open())
     }
 
     /// Records that the step may have changed something, which invalidates what later steps on any
@@ -173,7 +192,11 @@ impl QueueSlot {
         poll_fn(|context| {
             let mut state = lock(&self.queue.state);
             // The oldest step waits for nothing.
-            let Some(own) = state.in_flight.iter_mut().skip(1).find(|step| step.number == self.number) else { return Poll::Ready(()) };
+            let Some(own) =
+                state.in_flight.iter_mut().skip(1).find(|step| step.number == self.number)
+            else {
+                return Poll::Ready(());
+            };
             if !own.waiting.iter().any(|waker| waker.will_wake(context.waker())) {
                 own.waiting.push(context.waker().clone());
             }
@@ -188,34 +211,46 @@ impl QueueSlot {
     /// the host would survive.
     pub(crate) async fn snapshot(&self, may_speculate: bool, is_final: bool) -> Snapshot {
         let rule = self.ticket.as_ref().map(Ticket::rule);
-        if !may_speculate || rule == Some(TurnRule::StartInTurn) || lock(&self.queue.state).must_wait(self.number, is_final) {
+        if !may_speculate
+            || rule == Some(TurnRule::StartInTurn)
+            || lock(&self.queue.state).must_wait(self.number, is_final)
+        {
             self.wait_for_earlier().await;
         }
         let earlier_changes = self.earlier_changes();
         let is_early = self.ticket.as_ref().is_some_and(|ticket| !ticket.is_open());
         let runs_ahead = is_early && rule == Some(TurnRule::Unobservable);
         let state = lock(&self.queue.state);
-        let mut effects: Vec<Arc<ExpectedEffects>> = state.before(self.number).filter_map(|step| step.effects.clone()).collect();
+        let mut effects: Vec<Arc<ExpectedEffects>> =
+            state.before(self.number).filter_map(|step| step.effects.clone()).collect();
         if is_early && !runs_ahead && effects.is_empty() {
             // Represents the unfinished steps of other hosts. They set nothing on this host, but
             // anything that needs a settled state must wait.
             effects.push(Arc::default());
         }
         let is_next = effects.is_empty();
-        let pending = (!is_next || runs_ahead).then(|| Arc::new(PendingView::new(effects, runs_ahead)));
+        let pending =
+            (!is_next || runs_ahead).then(|| Arc::new(PendingView::new(effects, runs_ahead)));
         Snapshot { pending, failures: state.failures, earlier_changes, is_next }
     }
 
-    /// Returns true if nothing that this step read has changed since, so that what was prepared may be used.
+    /// Returns true if nothing that this step read has changed since, so that what was prepared may
+    /// be used.
     pub(crate) fn is_valid(&self, snapshot: &Snapshot) -> bool {
         let is_final = snapshot.pending.as_ref().is_none_or(|pending| pending.is_valid());
-        let is_current = || snapshot.earlier_changes == self.earlier_changes() && snapshot.failures == lock(&self.queue.state).failures;
+        let is_current = || {
+            snapshot.earlier_changes == self.earlier_changes()
+                && snapshot.failures == lock(&self.queue.state).failures
+        };
         is_final && (snapshot.is_next || is_current())
     }
 
     /// Returns true if later steps of the host may already rely on this one.
     pub(crate) fn has_released_next(&self) -> bool {
-        lock(&self.queue.state).in_flight.iter().any(|step| step.number == self.number && step.effects.is_some())
+        lock(&self.queue.state)
+            .in_flight
+            .iter()
+            .any(|step| step.number == self.number && step.effects.is_some())
     }
 
     /// Publishes the effects that later steps may rely on, and lets the host's next step start.
@@ -224,7 +259,11 @@ impl QueueSlot {
         if state.in_flight.iter().any(|step| state.in_flight.len() >= step.window) {
             return;
         }
-        if let Some(own) = state.in_flight.iter_mut().find(|step| step.number == self.number && step.effects.is_none()) {
+        if let Some(own) = state
+            .in_flight
+            .iter_mut()
+            .find(|step| step.number == self.number && step.effects.is_none())
+        {
             own.effects = Some(Arc::new(effects));
             self.continuation.iter().for_each(Continuation::make);
         }
@@ -246,16 +285,24 @@ impl QueueSlot {
     /// Records the step's connection and user. First waits for the earlier steps if any of them
     /// uses a different route, or if `request` removes a user. A single agent keeps its own
     /// requests in order.
-    pub(crate) async fn wait_for_route(&self, connection: &Connection, user: Option<&Become>, request: &Request) {
+    pub(crate) async fn wait_for_route(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+        request: &Request,
+    ) {
         let is_same = |route: &Arc<Route>| route.0 == *connection && route.1.as_ref() == user;
-        let one_agent = lock(&self.queue.state).before(self.number).all(|step| step.route.as_ref().is_none_or(is_same));
+        let one_agent = lock(&self.queue.state)
+            .before(self.number)
+            .all(|step| step.route.as_ref().is_none_or(is_same));
         if !one_agent || crate::remote::ends_agents(request) {
             self.wait_for_earlier().await;
         }
         let mut state = lock(&self.queue.state);
         let known = state.in_flight.iter().find_map(|step| step.route.clone().filter(is_same));
         if let Some(own) = state.in_flight.iter_mut().find(|step| step.number == self.number) {
-            own.route = Some(known.unwrap_or_else(|| Arc::new((connection.clone(), user.cloned()))));
+            own.route =
+                Some(known.unwrap_or_else(|| Arc::new((connection.clone(), user.cloned()))));
         }
     }
 
@@ -269,7 +316,8 @@ impl QueueSlot {
         lock(&self.queue.state).is_remote
     }
 
-    /// Acquires the host's permit from `forks`, which all of its steps in flight share. Returns `None` if the semaphore is closed.
+    /// Acquires the host's permit from `forks`, which all of its steps in flight share. Returns
+    /// `None` if the semaphore is closed.
     pub(crate) async fn permit(&self, forks: &Arc<Semaphore>) -> Option<Arc<OwnedSemaphorePermit>> {
         let mut shared = self.queue.permit.lock().await;
         if let Some(held) = shared.upgrade() {
@@ -304,10 +352,13 @@ impl QueueState {
         self.in_flight.iter().take_while(move |step| step.number < number)
     }
 
-    /// Returns true if an earlier step has not published its effects, or is being repeated after a failure.
+    /// Returns true if an earlier step has not published its effects, or is being repeated after a
+    /// failure.
     fn must_wait(&self, number: u64, is_final: bool) -> bool {
         let is_sure = |effects: &Arc<ExpectedEffects>| !(is_final && effects.survives_failure);
-        self.before(number).any(|step| !step.effects.as_ref().is_some_and(is_sure) || step.number <= self.rollback_to)
+        self.before(number).any(|step| {
+            !step.effects.as_ref().is_some_and(is_sure) || step.number <= self.rollback_to
+        })
     }
 }
 
@@ -318,14 +369,18 @@ mod tests {
     use protocol::value::Value;
 
     fn release(slot: &QueueSlot, variables: &[(&str, Option<i64>)]) {
-        let variables = variables.iter().map(|(name, value)| ((*name).to_string(), value.map(Value::Int))).collect();
+        let variables = variables
+            .iter()
+            .map(|(name, value)| ((*name).to_string(), value.map(Value::Int)))
+            .collect();
         slot.release_next(ExpectedEffects { variables, ..ExpectedEffects::default() });
     }
 
     #[tokio::test]
     async fn steps_end_in_order() {
         let (queues, host) = (HostQueues::default(), Arc::from("h"));
-        let (first, second) = (queues.push(&host, None, None, 1), queues.push(&host, None, None, 1));
+        let (first, second) =
+            (queues.push(&host, None, None, 1), queues.push(&host, None, None, 1));
         assert!(first.wait_for_earlier().now_or_never().is_some());
         assert!(second.wait_for_earlier().now_or_never().is_none());
         assert!(queues.drain(std::slice::from_ref(&host)).now_or_never().is_none());
@@ -340,29 +395,45 @@ mod tests {
         let (queues, host) = (Arc::new(HostQueues::default()), Arc::<str>::from("h"));
         let [first, second, third] = [(); 3].map(|()| queues.push(&host, None, None, 1));
         // Items of a loop wait for the same step.
-        let waiting = tokio::spawn(async move { _ = tokio::join!(third.wait_for_earlier(), third.wait_for_earlier()) });
+        let waiting = tokio::spawn(async move {
+            _ = tokio::join!(third.wait_for_earlier(), third.wait_for_earlier())
+        });
         let draining = tokio::spawn(async move { queues.drain(&[host]).await });
         tokio::task::yield_now().await;
         drop(second);
         tokio::task::yield_now().await;
         assert!(!waiting.is_finished() && !draining.is_finished());
         drop(first);
-        let both = tokio::time::timeout(std::time::Duration::from_secs(20), async { tokio::try_join!(waiting, draining) });
+        let both = tokio::time::timeout(std::time::Duration::from_secs(20), async {
+            tokio::try_join!(waiting, draining)
+        });
         both.await.unwrap().unwrap();
     }
 
     #[tokio::test]
     async fn later_steps_see_expected_effects_until_a_failure_voids_them() {
         let (queues, host) = (HostQueues::default(), Arc::from("h"));
-        let (first, second) = (queues.push(&host, None, None, 1), queues.push(&host, None, None, 1));
-        assert!(second.snapshot(true, false).now_or_never().is_none(), "the first has published nothing");
+        let (first, second) =
+            (queues.push(&host, None, None, 1), queues.push(&host, None, None, 1));
+        assert!(
+            second.snapshot(true, false).now_or_never().is_none(),
+            "the first has published nothing"
+        );
         release(&first, &[("known", Some(1)), ("later", None)]);
         let snapshot = second.snapshot(true, false).now_or_never().unwrap();
         assert!(second.is_valid(&snapshot) && !snapshot.is_next);
         first.roll_back_later();
         assert!(!second.is_valid(&snapshot));
-        assert!(second.snapshot(true, false).now_or_never().is_none(), "after a failure, steps go one by one");
+        assert!(
+            second.snapshot(true, false).now_or_never().is_none(),
+            "after a failure, steps go one by one"
+        );
         drop(first);
-        assert!(second.snapshot(true, false).now_or_never().is_some_and(|snapshot| snapshot.is_next && second.is_valid(&snapshot)));
+        assert!(
+            second
+                .snapshot(true, false)
+                .now_or_never()
+                .is_some_and(|snapshot| snapshot.is_next && second.is_valid(&snapshot))
+        );
     }
 }

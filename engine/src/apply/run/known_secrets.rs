@@ -7,7 +7,8 @@ use protocol::hash_map::HashMap;
 use protocol::value::{Map, Value};
 use std::sync::{Arc, Mutex};
 
-/// Every task is searched for these secrets, so their number must not grow with the size of a loop or of the fleet.
+/// Every task is searched for these secrets, so their number must not grow with the size of a loop
+/// or of the fleet.
 const MAX_SECRETS: usize = 1024;
 
 #[derive(Debug, Default)]
@@ -38,7 +39,8 @@ impl HostSecrets {
         extend(&mut lock(&self.hosts).entry(host.to_owned()).or_default().results, arguments);
     }
 
-    /// Remembers the secret values that a task uses. They are on the host even if the task changes nothing.
+    /// Remembers the secret values that a task uses. They are on the host even if the task changes
+    /// nothing.
     pub(crate) fn keep_values(&self, host: &str, values: &Redactor) {
         if values.texts().next().is_some() {
             let mut hosts = lock(&self.hosts);
@@ -50,7 +52,8 @@ impl HostSecrets {
         }
     }
 
-    /// Remembers values that an argument spec or a module has declared secret, however short they are.
+    /// Remembers values that an argument spec or a module has declared secret, however short they
+    /// are.
     pub(crate) fn register(&self, host: &str, values: &Redactor) {
         let mut hosts = lock(&self.hosts);
         let known = hosts.entry(host.to_owned()).or_default();
@@ -63,7 +66,9 @@ impl HostSecrets {
 
     /// Shares a host's secret values with all hosts.
     pub(crate) fn share(&self, host: &str) {
-        let Some(values) = lock(&self.hosts).get(host).map(|known| known.values.clone()) else { return };
+        let Some(values) = lock(&self.hosts).get(host).map(|known| known.values.clone()) else {
+            return;
+        };
         let mut shared = lock(&self.shared);
         if shared.texts().count() < MAX_SECRETS {
             extend(&mut shared, &values);
@@ -77,8 +82,12 @@ impl HostSecrets {
 
     /// Marks the arguments in which a known secret reappears.
     pub(crate) fn mark(&self, host: &str, args: &mut Map) {
-        let (own, shared) = (lock(&self.hosts).get(host).map(|known| known.values.clone()), lock(&self.shared).clone());
-        let secrets: Vec<&str> = own.iter().chain([&shared]).flat_map(|redactor| redactor.texts()).collect();
+        let (own, shared) = (
+            lock(&self.hosts).get(host).map(|known| known.values.clone()),
+            lock(&self.shared).clone(),
+        );
+        let secrets: Vec<&str> =
+            own.iter().chain([&shared]).flat_map(|redactor| redactor.texts()).collect();
         if !secrets.is_empty() {
             args.values_mut().for_each(|value| *value = mark_secrets(value, &secrets));
         }
@@ -87,9 +96,15 @@ impl HostSecrets {
 
 fn mark_secrets(value: &Value, secrets: &[&str]) -> Value {
     match value {
-        Value::Str(text) if secrets.iter().any(|secret| contains_word(text, secret)) => value.clone().into_secret(),
+        Value::Str(text) if secrets.iter().any(|secret| contains_word(text, secret)) => {
+            value.clone().into_secret()
+        }
         Value::List(items) => Value::list(items.iter().map(|item| mark_secrets(item, secrets))),
-        Value::Map(map) => map.iter().map(|(name, value)| (name.clone(), mark_secrets(value, secrets))).collect::<Map>().into(),
+        Value::Map(map) => map
+            .iter()
+            .map(|(name, value)| (name.clone(), mark_secrets(value, secrets)))
+            .collect::<Map>()
+            .into(),
         other => other.clone(),
     }
 }
@@ -97,6 +112,8 @@ fn mark_secrets(value: &Value, secrets: &[&str]) -> Value {
 /// Vaults also hold ordinary names: the user `postgres` must not hide the package `postgresql`.
 fn contains_word(text: &str, word: &str) -> bool {
     let is_boundary = |neighbour: Option<char>| neighbour.is_none_or(|c| !c.is_alphanumeric());
-    text.match_indices(word)
-        .any(|(at, _)| is_boundary(text[..at].chars().next_back()) && is_boundary(text[at + word.len()..].chars().next()))
+    text.match_indices(word).any(|(at, _)| {
+        is_boundary(text[..at].chars().next_back())
+            && is_boundary(text[at + word.len()..].chars().next())
+    })
 }

@@ -49,10 +49,19 @@ pub(crate) fn is_resolved_ahead(module: &str, context: &Context) -> bool {
 
 impl Group {
     /// Selects the steps that install packages. Returns `None` if there are none.
-    fn of(play: &Arc<PlayInstance>, steps: &[Arc<Step>], hosts: &[impl AsRef<str>]) -> Option<Arc<Group>> {
-        let steps: Vec<Arc<Step>> = steps.iter().filter(|step| is_resolved_ahead(step.module(), &step.context)).cloned().collect();
+    fn of(
+        play: &Arc<PlayInstance>,
+        steps: &[Arc<Step>],
+        hosts: &[impl AsRef<str>],
+    ) -> Option<Arc<Group>> {
+        let steps: Vec<Arc<Step>> = steps
+            .iter()
+            .filter(|step| is_resolved_ahead(step.module(), &step.context))
+            .cloned()
+            .collect();
         let hosts = hosts.iter().map(|host| host.as_ref().to_owned());
-        (!steps.is_empty()).then(|| Arc::new(Group { play: play.clone(), steps, hosts: hosts.collect() }))
+        (!steps.is_empty())
+            .then(|| Arc::new(Group { play: play.clone(), steps, hosts: hosts.collect() }))
     }
 }
 
@@ -73,27 +82,50 @@ impl PackageTasks {
     }
 
     /// Adds the steps included by hosts of the running batch. Each part lists its hosts.
-    pub(crate) fn include<'a>(&self, play: &Arc<PlayInstance>, parts: impl DoubleEndedIterator<Item = (&'a [Arc<Step>], &'a [Arc<str>])>) {
+    pub(crate) fn include<'a>(
+        &self,
+        play: &Arc<PlayInstance>,
+        parts: impl DoubleEndedIterator<Item = (&'a [Arc<Step>], &'a [Arc<str>])>,
+    ) {
         let mut running = lock(&self.running);
-        parts.rev().filter_map(|(steps, hosts)| Group::of(play, steps, hosts)).for_each(|group| running.push_front(group));
+        parts
+            .rev()
+            .filter_map(|(steps, hosts)| Group::of(play, steps, hosts))
+            .for_each(|group| running.push_front(group));
     }
 
     /// Returns the packages that the tasks are likely to install on a host, based on its current
     /// variables. This includes the packages of tasks that have already run, which the host
     /// recognizes as installed. `manager` is the calling module.
-    pub(crate) fn guess(&self, fleet: &Arc<Fleet>, templates: &Templates, host: &str, manager: &str) -> Vec<String> {
+    pub(crate) fn guess(
+        &self,
+        fleet: &Arc<Fleet>,
+        templates: &Templates,
+        host: &str,
+        manager: &str,
+    ) -> Vec<String> {
         let is_of_host = |group: &&Arc<Group>| group.hosts.is_empty() || group.hosts.contains(host);
-        let mut groups: Vec<Arc<Group>> = lock(&self.running).iter().filter(is_of_host).cloned().collect();
+        let mut groups: Vec<Arc<Group>> =
+            lock(&self.running).iter().filter(is_of_host).cloned().collect();
         groups.extend(lock(&self.to_come).iter().flatten().filter(is_of_host).cloned());
-        let is_of_manager =
-            |step: &&Arc<Step>| [manager, step.module()].contains(&"package") || (manager == "apt") == (step.module() == "apt");
-        let steps = groups.iter().flat_map(|group| group.steps.iter().filter(is_of_manager).map(move |step| (group, step)));
+        let is_of_manager = |step: &&Arc<Step>| {
+            [manager, step.module()].contains(&"package")
+                || (manager == "apt") == (step.module() == "apt")
+        };
+        let steps = groups.iter().flat_map(|group| {
+            group.steps.iter().filter(is_of_manager).map(move |step| (group, step))
+        });
         let names = steps.flat_map(|(group, step)| {
-            let scope = HostScope::of_host(fleet, host).in_play(group.play.clone()).in_context(step.context.clone());
+            let scope = HostScope::of_host(fleet, host)
+                .in_play(group.play.clone())
+                .in_context(step.context.clone());
             guessing(|| Guess { templates, step }.packages(&scope)).unwrap_or_default()
         });
         let mut seen = HashSet::new();
-        names.filter(|name| name.len() <= MAX_NAME_BYTES && seen.insert(name.clone())).take(MAX_PACKAGES).collect()
+        names
+            .filter(|name| name.len() <= MAX_NAME_BYTES && seen.insert(name.clone()))
+            .take(MAX_PACKAGES)
+            .collect()
     }
 }
 
@@ -111,31 +143,52 @@ impl Guess<'_> {
         let Some(looped) = &task.looped else { return self.of_item(task, scope) };
         let items = match &looped.lookup {
             None => self.value(&looped.items, scope)?,
-            Some(name) => self.templates.lookup(name, &looped.items, &task.action.module, &scope.shared()).ok().filter(is_open)?,
+            Some(name) => self
+                .templates
+                .lookup(name, &looped.items, &task.action.module, &scope.shared())
+                .ok()
+                .filter(is_open)?,
         };
-        let variable = task.loop_control.as_ref().and_then(|control| control.get("loop_var")?.as_str()).unwrap_or("item");
-        let scopes = items
-            .as_list()?
-            .iter()
-            .take(MAX_PACKAGES)
-            .map(|item| scope.with_locals(Map::from_iter([(Value::str(variable), item.clone())])));
+        let variable = task
+            .loop_control
+            .as_ref()
+            .and_then(|control| control.get("loop_var")?.as_str())
+            .unwrap_or("item");
+        let scopes =
+            items.as_list()?.iter().take(MAX_PACKAGES).map(|item| {
+                scope.with_locals(Map::from_iter([(Value::str(variable), item.clone())]))
+            });
         Some(scopes.filter_map(|scope| self.of_item(task, &scope)).flatten().collect())
     }
 
     /// Returns the packages that the task installs in this scope. A condition that cannot be
     /// evaluated yet is treated as true.
     fn of_item(&self, task: &Task, scope: &HostScope) -> Option<Vec<String>> {
-        let is_false = |condition: &Node| matches!(self.templates.condition(condition, &scope.shared()), Ok(Condition::False));
+        let is_false = |condition: &Node| {
+            matches!(self.templates.condition(condition, &scope.shared()), Ok(Condition::False))
+        };
         if self.step.context.when.iter().any(is_false) {
             return None;
         }
-        let given = |names: &[&str]| task.action.args.iter().find(|(name, _)| names.contains(&name.as_str())).map(|(_, node)| node);
-        let state = given(&["state"]).map_or(Some(Value::str("present")), |state| self.value(state, scope))?;
-        if !matches!(state.as_str()?, "present" | "installed" | "latest" | language::template::OMIT) {
+        let given = |names: &[&str]| {
+            task.action
+                .args
+                .iter()
+                .find(|(name, _)| names.contains(&name.as_str()))
+                .map(|(_, node)| node)
+        };
+        let state = given(&["state"])
+            .map_or(Some(Value::str("present")), |state| self.value(state, scope))?;
+        if !matches!(state.as_str()?, "present" | "installed" | "latest" | language::template::OMIT)
+        {
             return None;
         }
         let names = self.value(given(&["name", "package", "pkg"])?, scope)?;
-        let texts = names.as_list().unwrap_or(std::slice::from_ref(&names)).iter().filter_map(Value::as_str);
+        let texts = names
+            .as_list()
+            .unwrap_or(std::slice::from_ref(&names))
+            .iter()
+            .filter_map(Value::as_str);
         Some(texts.flat_map(|text| text.split(',')).map(|name| name.trim().to_owned()).collect())
     }
 

@@ -144,15 +144,25 @@ impl Progress {
         self.reaches_rescue_if(host, sections, |block| block.doubtful || block.has_changes)
     }
 
-    /// Returns true if the host reaches a step in these sections, assuming that the blocks for which `fails` holds fail.
-    fn reaches_rescue_if(&self, host: &str, sections: &[Section], fails: impl Fn(&BlockState) -> bool) -> bool {
+    /// Returns true if the host reaches a step in these sections, assuming that the blocks for
+    /// which `fails` holds fail.
+    fn reaches_rescue_if(
+        &self,
+        host: &str,
+        sections: &[Section],
+        fails: impl Fn(&BlockState) -> bool,
+    ) -> bool {
         self.with(host, |h| {
             let block = |s: &Section| h.blocks.get(&s.block);
-            let doubtful = |s: &Section| block(s).is_some_and(|block| fails(block) && !block.failed);
+            let doubtful =
+                |s: &Section| block(s).is_some_and(|block| fails(block) && !block.failed);
             h.gone.is_none()
                 && sections.iter().all(|s| match s.part {
                     Part::Body => block(s).is_none_or(|block| !block.failed),
-                    Part::Rescue => doubtful(s) || block(s).is_some_and(|block| block.failed && !block.rescue_failed),
+                    Part::Rescue => {
+                        doubtful(s)
+                            || block(s).is_some_and(|block| block.failed && !block.rescue_failed)
+                    }
                     Part::Always => block(s).is_none_or(|block| !block.always_failed),
                 })
         })
@@ -178,7 +188,8 @@ impl Progress {
     /// `always`, or the host leaves the play. Returns true if a `rescue` follows, either
     /// immediately or after an inner block's `always`.
     pub fn fail(&self, host: &str, sections: &[Section], failure: Map) -> bool {
-        let is_rescued = sections.iter().any(|section| section.part == Part::Body && section.rescues);
+        let is_rescued =
+            sections.iter().any(|section| section.part == Part::Body && section.rescues);
         self.with(host, |h| {
             if is_rescued && !failure.is_empty() {
                 h.failure = failure;
@@ -188,8 +199,8 @@ impl Progress {
         is_rescued
     }
 
-    /// Marks the enclosing blocks as failed, innermost first, until one has a `rescue` or an `always`. Without either, the host leaves the
-    /// play.
+    /// Marks the enclosing blocks as failed, innermost first, until one has a `rescue` or an
+    /// `always`. Without either, the host leaves the play.
     fn propagate(host: &mut HostProgress, sections: &[Section]) {
         for section in sections.iter().rev() {
             let block = host.blocks.entry(section.block).or_default();
@@ -247,7 +258,9 @@ impl Progress {
             if !handlers.is_empty() {
                 h.owed.entry(name.to_string()).or_default().extend(handlers);
             }
-            handlers.iter().for_each(|handler| _ = h.names_by_handler.entry(*handler).or_default().insert(name.to_string()));
+            handlers.iter().for_each(|handler| {
+                _ = h.names_by_handler.entry(*handler).or_default().insert(name.to_string())
+            });
         });
     }
 
@@ -258,7 +271,9 @@ impl Progress {
 
     /// Attaches to handlers the `revert_after` rollback timer of the change that notified them.
     pub fn guard(&self, host: &str, handlers: &[usize], guard: &RollbackTimer) {
-        self.with(host, |h| h.guards.extend(handlers.iter().map(|handler| (*handler, guard.clone()))));
+        self.with(host, |h| {
+            h.guards.extend(handlers.iter().map(|handler| (*handler, guard.clone())))
+        });
     }
 
     /// Returns the `revert_after` rollback timer attached to a handler, if any.
@@ -271,7 +286,10 @@ impl Progress {
         self.with(host, |h| {
             let mut settled = Vec::new();
             for name in h.names_by_handler.remove(&handler).unwrap_or_default() {
-                if h.owed.get_mut(&name).is_some_and(|handlers| handlers.remove(&handler) && handlers.is_empty()) {
+                if h.owed
+                    .get_mut(&name)
+                    .is_some_and(|handlers| handlers.remove(&handler) && handlers.is_empty())
+                {
                     h.owed.remove(&name);
                     settled.push(name);
                 }
@@ -334,7 +352,8 @@ impl Progress {
             h.gone = h.gone.map(|why| if why == HostExit::Stale { why } else { HostExit::Ended });
             // A host that is about to be rescued still runs the `rescue`. Other failures recorded
             // in blocks are cleared.
-            h.blocks.retain(|_, block| block.failed && !block.rescue_failed && !block.always_failed);
+            h.blocks
+                .retain(|_, block| block.failed && !block.rescue_failed && !block.always_failed);
             if h.blocks.is_empty() {
                 h.failure.clear();
             }
@@ -356,12 +375,18 @@ impl Progress {
     /// Returns true if this use of a role should be skipped as a duplicate: it or one of its parent
     /// roles runs only once, and another use of that role has already run on the host.
     pub fn has_run(&self, host: &str, role: Option<&Arc<RoleInstance>>) -> bool {
-        let mut repeated = std::iter::successors(role, |r| r.parent.as_ref()).filter(|r| r.once).peekable();
+        let mut repeated =
+            std::iter::successors(role, |r| r.parent.as_ref()).filter(|r| r.once).peekable();
         repeated.peek().is_some()
-            && self.with(host, |h| repeated.any(|role| h.ran.get(&Self::key(role)).is_some_and(|ran| !Arc::ptr_eq(ran, role))))
+            && self.with(host, |h| {
+                repeated.any(|role| {
+                    h.ran.get(&Self::key(role)).is_some_and(|ran| !Arc::ptr_eq(ran, role))
+                })
+            })
     }
 
-    /// Returns the address of a role's first use, which identifies all its uses with the same parameters.
+    /// Returns the address of a role's first use, which identifies all its uses with the same
+    /// parameters.
     fn key(role: &Arc<RoleInstance>) -> usize {
         Arc::as_ptr(role.first.as_ref().unwrap_or(role)) as usize
     }
@@ -369,7 +394,10 @@ impl Progress {
     /// Returns true if a role or one of its parent roles has ended on the host.
     pub fn has_ended(&self, host: &str, role: Option<&Arc<RoleInstance>>) -> bool {
         let mut chain = std::iter::successors(role, |r| r.parent.as_ref());
-        role.is_some() && self.with(host, |h| chain.any(|role| h.ended.iter().any(|ended| Arc::ptr_eq(ended, role))))
+        role.is_some()
+            && self.with(host, |h| {
+                chain.any(|role| h.ended.iter().any(|ended| Arc::ptr_eq(ended, role)))
+            })
     }
 
     /// Records that the host did not reach a task.
@@ -393,11 +421,17 @@ impl Progress {
         self.with(host, |h| h.current = None);
     }
 
-    /// Returns the hosts with tasks or handlers left to run. The count of tasks is `usize::MAX` while one is still running.
+    /// Returns the hosts with tasks or handlers left to run. The count of tasks is `usize::MAX`
+    /// while one is still running.
     pub fn undone(&self) -> Vec<UnfinishedHost> {
         let all = lock(&self.hosts);
         let is_out = |h: &HostProgress| {
-            h.undone > 0 || h.current.is_some() || matches!(h.gone, Some(HostExit::Failed | HostExit::Unreachable | HostExit::Stale))
+            h.undone > 0
+                || h.current.is_some()
+                || matches!(
+                    h.gone,
+                    Some(HostExit::Failed | HostExit::Unreachable | HostExit::Stale)
+                )
         };
         let one = |(host, h): (&String, &HostProgress)| {
             let mut handlers: Vec<String> = h.owed.keys().cloned().collect();
@@ -463,7 +497,8 @@ impl Progress {
         lock(&self.hosts).iter().map(|(name, h)| (name.clone(), h.counts, h.gone)).collect()
     }
 
-    /// Returns one host's result counts and why it left the play, if it did; `None` if it has no part in the run.
+    /// Returns one host's result counts and why it left the play, if it did; `None` if it has no
+    /// part in the run.
     pub fn counts_of(&self, host: &str) -> Option<(Counts, Option<HostExit>)> {
         lock(&self.hosts).get(host).map(|h| (h.counts, h.gone))
     }

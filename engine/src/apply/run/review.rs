@@ -33,9 +33,21 @@ pub(crate) struct Reviewer<'a> {
 
 impl Run {
     /// Returns the reviewer for a task on a host, or `None` if the run does not enforce a plan.
-    pub(crate) fn reviewer<'a>(&'a self, task: &'a TaskName, host: &'a str) -> Option<Reviewer<'a>> {
+    pub(crate) fn reviewer<'a>(
+        &'a self,
+        task: &'a TaskName,
+        host: &'a str,
+    ) -> Option<Reviewer<'a>> {
         let guard = self.held_to.get()?;
-        Some(Reviewer { run: self, guard, task, host, hidden: false, redactors: Vec::new(), may_not_report: false })
+        Some(Reviewer {
+            run: self,
+            guard,
+            task,
+            host,
+            hidden: false,
+            redactors: Vec::new(),
+            may_not_report: false,
+        })
     }
 
     /// Returns true if the host was stopped because it deviated from the reviewed plan.
@@ -65,14 +77,25 @@ impl Reviewer<'_> {
         for redactor in self.redactors.iter().chain(&self.run.host_secrets.of(self.host)) {
             changes.iter_mut().for_each(|change| redactor.change(change));
         }
-        let result = ActionResult { changed: Changed::Yes, changes, ..ActionResult::ok(protocol::value::Map::default()) };
+        let result = ActionResult {
+            changed: Changed::Yes,
+            changes,
+            ..ActionResult::ok(protocol::value::Map::default())
+        };
         let outcome = TaskOutcome { hidden: self.hidden, ..TaskOutcome::of(result, "") };
         let mut result = outcome.report(Duration::ZERO, None);
-        result.seals = self.run.settings.sealer.as_ref().map(|sealer| sealer.seals(&outcome.changes, self.hidden)).unwrap_or_default();
+        result.seals = self
+            .run
+            .settings
+            .sealer
+            .as_ref()
+            .map(|sealer| sealer.seals(&outcome.changes, self.hidden))
+            .unwrap_or_default();
         Row::of(&result)
     }
 
-    /// Restricts a request to the reviewed changes. `loop_subject` is what the request acts on, if it is one item of a loop.
+    /// Restricts a request to the reviewed changes. `loop_subject` is what the request acts on, if
+    /// it is one item of a loop.
     pub(crate) fn restrict(&self, request: &mut Request, loop_subject: Option<&str>) {
         let review = self.review();
         let key = self.run.settings.sealer.as_ref().map_or("", |sealer| sealer.key());
@@ -83,7 +106,12 @@ impl Reviewer<'_> {
     /// Awaits the `response` to request `id`, and meanwhile approves or refuses the changes that
     /// its agent submits. `is_its_turn` must wait until the host's earlier tasks have finished, and
     /// return false if the task was rolled back.
-    pub(crate) async fn supervise<T, F>(&self, id: u64, response: impl Future<Output = T>, is_its_turn: impl Fn() -> F) -> T
+    pub(crate) async fn supervise<T, F>(
+        &self,
+        id: u64,
+        response: impl Future<Output = T>,
+        is_its_turn: impl Fn() -> F,
+    ) -> T
     where
         F: Future<Output = bool>,
     {

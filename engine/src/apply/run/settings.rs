@@ -8,7 +8,8 @@ use std::collections::HashSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// The options of a run and of its connections, from the command line and `ansible.cfg`. Variables and keywords override them.
+/// The options of a run and of its connections, from the command line and `ansible.cfg`. Variables
+/// and keywords override them.
 #[derive(Debug, Clone)]
 pub struct Settings {
     /// `-c`.
@@ -106,7 +107,8 @@ pub struct MoreSettings {
     pub clone: Option<String>,
     /// The first playbook, whose repository's commit is recorded.
     pub(crate) playbook: Option<PathBuf>,
-    /// `--lockstep`: turns off speculation, batching and caching, and puts a barrier after every task.
+    /// `--lockstep`: turns off speculation, batching and caching, and puts a barrier after every
+    /// task.
     pub lockstep: bool,
     /// The saved plan being applied.
     pub plan: Option<ReviewedPlan>,
@@ -154,6 +156,9 @@ impl Prune {
     pub fn reviewed(plan: &Plan) -> HashSet<(String, String, String)> {
         let tasks = plan.plays.iter().filter(|play| play.undeclared).flat_map(|play| &play.tasks);
         let rows = tasks.flat_map(|task| &task.hosts);
-        rows.flat_map(|(host, row)| row.changes.iter().map(|c| (host.clone(), c.kind.clone(), c.name.clone()))).collect()
+        rows.flat_map(|(host, row)| {
+            row.changes.iter().map(|c| (host.clone(), c.kind.clone(), c.name.clone()))
+        })
+        .collect()
     }
 }

@@ -1,14 +1,17 @@
-//! Keeps the hosts of a batch in the order of Ansible's `linear` strategy, although each host prepares its steps at its own pace.
+//! Keeps the hosts of a batch in the order of Ansible's `linear` strategy, although each host
+//! prepares its steps at its own pace.
 //!
 //! A step's *turn* opens when every host has finished all earlier steps. The invariant is:
 //!
-//! > A step may be prepared before its turn, but nothing that it does can be observed until then, and what it has read is only used if
-//! > no earlier step has changed anything since.
+//! > A step may be prepared before its turn, but nothing that it does can be observed until then,
+//! and what it has read is only used if > no earlier step has changed anything since.
 //!
-//! [`QueueSlot`](super::host_queue::QueueSlot) enforces this together with the order within each host: a step can only commit through
-//! its slot. Before its turn, a step's requests are read-only probes, which the agent refuses as soon as they would change something.
+//! [`QueueSlot`](super::host_queue::QueueSlot) enforces this together with the order within each
+//! host: a step can only commit through its slot. Before its turn, a step's requests are read-only
+//! probes, which the agent refuses as soon as they would change something.
 //!
-//! A plan changes no host, so there only the steps that other hosts can observe through variables wait for their turns.
+//! A plan changes no host, so there only the steps that other hosts can observe through variables
+//! wait for their turns.
 
 use crate::graph::Step;
 use crate::graph::dag::{Dag, Vertex};
@@ -19,7 +22,8 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 use tokio::sync::Notify;
 
-/// A step's position in the playbook's order. The steps of an include or a flush extend its position, so they sort right after it.
+/// A step's position in the playbook's order. The steps of an include or a flush extend its
+/// position, so they sort right after it.
 type Position = Box<[usize]>;
 
 /// What a step may do before its turn.
@@ -65,9 +69,15 @@ pub(crate) struct Ticket {
 }
 
 impl Turns {
-    /// Creates turns for the nodes from index `first` on, which `parent` has added to the graph. `rule` receives a step and the step
-    /// directly before it, if that ran on each host separately.
-    pub(crate) fn add(&self, dag: &Dag, first: usize, parent: Option<&Ticket>, rule: impl Fn(&Step, Option<&Step>) -> TurnRule) {
+    /// Creates turns for the nodes from index `first` on, which `parent` has added to the graph.
+    /// `rule` receives a step and the step directly before it, if that ran on each host separately.
+    pub(crate) fn add(
+        &self,
+        dag: &Dag,
+        first: usize,
+        parent: Option<&Ticket>,
+        rule: impl Fn(&Step, Option<&Step>) -> TurnRule,
+    ) {
         let prefix = parent.map_or(&[][..], |parent| &parent.turn.position);
         let mut added: Vec<(NodeIndex, Arc<Turn>)> = Vec::new();
         let mut previous: Option<&Arc<Step>> = None;
@@ -80,26 +90,34 @@ impl Turns {
             if !step.zip(previous).is_some_and(|(step, previous)| Arc::ptr_eq(step, previous)) {
                 let turn = Turn {
                     position: [prefix, &[added.len()]].concat().into(),
-                    rule: step.map_or(TurnRule::StartInTurn, |step| rule(step, previous.map(AsRef::as_ref))),
+                    rule: step.map_or(TurnRule::StartInTurn, |step| {
+                        rule(step, previous.map(AsRef::as_ref))
+                    }),
                     unfinished_nodes: AtomicUsize::new(0),
                     changes_when_opened: OnceLock::new(),
                     opened: Notify::new(),
                 };
                 added.push((node, Arc::new(turn)));
             }
-            added.last().inspect(|(_, turn)| _ = turn.unfinished_nodes.fetch_add(1, Ordering::Relaxed));
+            added
+                .last()
+                .inspect(|(_, turn)| _ = turn.unfinished_nodes.fetch_add(1, Ordering::Relaxed));
             previous = step;
         }
         let mut state = lock(&self.state);
-        state.unfinished.extend(added.iter().map(|(_, turn)| (turn.position.clone(), turn.clone())));
+        state
+            .unfinished
+            .extend(added.iter().map(|(_, turn)| (turn.position.clone(), turn.clone())));
         state.by_first_node.extend(added);
         self.open_first(&state);
     }
 
-    /// Returns the ticket of a node that is not a barrier. Must be called exactly once for each such node.
+    /// Returns the ticket of a node that is not a barrier. Must be called exactly once for each
+    /// such node.
     pub(crate) fn ticket(self: &Arc<Turns>, node: NodeIndex) -> Option<Ticket> {
         let state = lock(&self.state);
-        let index = state.by_first_node.partition_point(|(first, _)| *first <= node).checked_sub(1)?;
+        let index =
+            state.by_first_node.partition_point(|(first, _)| *first <= node).checked_sub(1)?;
         Some(Ticket { turns: self.clone(), turn: state.by_first_node[index].1.clone() })
     }
 
@@ -133,7 +151,8 @@ impl Ticket {
     /// Returns a counter that increases whenever an earlier step changes something. It is final
     /// once the turn is open.
     pub(crate) fn earlier_changes(&self) -> u64 {
-        // Read first: if the turn is still closed afterwards, the value includes no change of this step or a later one.
+        // Read first: if the turn is still closed afterwards, the value includes no change of this
+        // step or a later one.
         let current = self.turns.changes.load(Ordering::SeqCst);
         self.turn.changes_when_opened.get().copied().unwrap_or(current)
     }
@@ -170,7 +189,9 @@ mod tests {
             name: Found::default(),
             plain: Found::default(),
         });
-        ["a", "b"].map(|host| dag.add_node(Vertex::Run { step: step.clone(), host: host.into(), level: false }))
+        ["a", "b"].map(|host| {
+            dag.add_node(Vertex::Run { step: step.clone(), host: host.into(), level: false })
+        })
     }
 
     #[test]
@@ -178,7 +199,8 @@ mod tests {
         let (turns, mut dag) = (Arc::new(Turns::default()), Dag::new());
         let nodes = [add_step(&mut dag), add_step(&mut dag), add_step(&mut dag)];
         turns.add(&dag, 0, None, |_, _| TurnRule::CommitInTurn);
-        let [[a1, b1], second, [a3, _b3]] = nodes.map(|nodes| nodes.map(|node| turns.ticket(node).unwrap()));
+        let [[a1, b1], second, [a3, _b3]] =
+            nodes.map(|nodes| nodes.map(|node| turns.ticket(node).unwrap()));
         assert!(a1.is_open() && !second[0].is_open());
         // In a plan, a later step may end first.
         drop((second, a1));

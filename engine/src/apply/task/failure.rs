@@ -13,7 +13,8 @@ use protocol::value::{Map, Value};
 pub(crate) fn fail(ctx: &TaskContext<'_>, step: &Step, outcome: &TaskOutcome, all: bool) -> bool {
     let may_be_rescued = step.context.sections.iter().any(|section| section.rescues);
     let task = if may_be_rescued { failed_task(ctx) } else { Value::Null };
-    let result = if outcome.hidden { outcome.value.clone().into_secret() } else { outcome.value.clone() };
+    let result =
+        if outcome.hidden { outcome.value.clone().into_secret() } else { outcome.value.clone() };
     let failure: Map = [("ansible_failed_task", task), ("ansible_failed_result", result)]
         .map(|(name, value)| (Value::str(name), value))
         .into_iter()
@@ -21,8 +22,15 @@ pub(crate) fn fail(ctx: &TaskContext<'_>, step: &Step, outcome: &TaskOutcome, al
     let (run, sections) = (ctx.run, &step.context.sections);
     let has_deviated = run.has_deviated(ctx.host);
     if all && !has_deviated {
-        let others = ctx.batch.instance.batch.iter().filter(|host| **host != ctx.host && !run.progress.has_failed_in(host, sections));
-        others.for_each(|host| _ = ctx.batch.fail_host(run, host, sections, step.context.handler, failure.clone()));
+        let others = ctx
+            .batch
+            .instance
+            .batch
+            .iter()
+            .filter(|host| **host != ctx.host && !run.progress.has_failed_in(host, sections));
+        others.for_each(|host| {
+            _ = ctx.batch.fail_host(run, host, sections, step.context.handler, failure.clone())
+        });
     }
     let rescued = match outcome.status {
         Status::Unreachable => {

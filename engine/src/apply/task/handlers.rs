@@ -14,10 +14,16 @@ pub(crate) fn notify(ctx: &TaskContext<'_>, names: Vec<(String, Node)>, sure: bo
         let found = ctx.batch.handlers_called(ctx.run, &name);
         if found.is_empty() {
             let handlers = crate::vars::lock(&ctx.batch.handlers);
-            let known: Vec<String> = handlers.steps().filter_map(|step| step.task()?.name.as_ref()?.as_str().map(str::to_string)).collect();
-            let error = Diagnostic::input(format!("no handler is called `{name}` or listens to it")).at(node.place());
+            let known: Vec<String> = handlers
+                .steps()
+                .filter_map(|step| step.task()?.name.as_ref()?.as_str().map(str::to_string))
+                .collect();
+            let error =
+                Diagnostic::input(format!("no handler is called `{name}` or listens to it"))
+                    .at(node.place());
             let lists = "either the main handlers list nor in the listening handlers list";
-            let error = error.said(format!("The requested handler '{name}' was not found in {lists}"));
+            let error =
+                error.said(format!("The requested handler '{name}' was not found in {lists}"));
             let error = error.nearest(&name, known.iter().map(String::as_str));
             if ctx.run.settings.error_on_missing_handler {
                 return Err(Box::new(error));
@@ -25,7 +31,11 @@ pub(crate) fn notify(ctx: &TaskContext<'_>, names: Vec<(String, Node)>, sure: bo
             ctx.run.warn(error);
         }
         ctx.run.progress.notify(ctx.host, &name, &found, sure);
-        found.iter().for_each(|_| ctx.run.observer.notice(&Notice::Notified { handler: name.clone(), host: ctx.host.to_string() }));
+        found.iter().for_each(|_| {
+            ctx.run
+                .observer
+                .notice(&Notice::Notified { handler: name.clone(), host: ctx.host.to_string() })
+        });
         guard.iter().for_each(|guard| ctx.run.progress.guard(ctx.host, &found, guard));
     }
     Ok(())

@@ -53,28 +53,44 @@ impl TaskContext<'_> {
         let shared = self.scope.shared();
         let value = match &looped.lookup {
             None => self.run.templates.value(&looped.items, &shared),
-            Some(name) => self.run.templates.lookup(name, &looped.items, &self.task.action.module, &shared),
+            Some(name) => {
+                self.run.templates.lookup(name, &looped.items, &self.task.action.module, &shared)
+            }
         };
-        let value = value.map_err(|error| Box::new(before_2_19::explain(self, &self.scope, &looped.items, *error)))?;
-        let value = before_2_19::convert_string(self, "loop", &value, looped.items.place()).unwrap_or(value);
+        let value = value.map_err(|error| {
+            Box::new(before_2_19::explain(self, &self.scope, &looped.items, *error))
+        })?;
+        let value = before_2_19::convert_string(self, "loop", &value, looped.items.place())
+            .unwrap_or(value);
         if let Value::Unknown(what) = value.reveal() {
             return Ok(Items::Unknown(what.to_string()));
         }
         match value.as_list() {
             Some(items) if items.len() > MAX_ITEMS => {
-                let summary = format!("the loop has {} items, and at most {MAX_ITEMS} are supported", items.len());
+                let summary = format!(
+                    "the loop has {} items, and at most {MAX_ITEMS} are supported",
+                    items.len()
+                );
                 Err(Box::new(Diagnostic::input(summary).at(looped.items.place())))
             }
-            Some(items) if matches!(value, Value::Secret(_)) => Ok(Items::Known(items.iter().cloned().map(Value::into_secret).collect())),
+            Some(items) if matches!(value, Value::Secret(_)) => {
+                Ok(Items::Known(items.iter().cloned().map(Value::into_secret).collect()))
+            }
             Some(items) => Ok(Items::Known(items.to_vec())),
             None => Err(Box::new(
-                Diagnostic::input(format!("`loop` needs a list, not {}", language::diagnostic::with_article(value.type_name())))
-                    .said(format!("The `loop` value must resolve to a 'list', not '{}'.", value.python_type()))
-                    .at(looped.items.place())
-                    .hint(match value.type_name() {
-                        "dictionary" => "loop over `dict | dict2items`",
-                        _ => "give a list, or use `| list`",
-                    }),
+                Diagnostic::input(format!(
+                    "`loop` needs a list, not {}",
+                    language::diagnostic::with_article(value.type_name())
+                ))
+                .said(format!(
+                    "The `loop` value must resolve to a 'list', not '{}'.",
+                    value.python_type()
+                ))
+                .at(looped.items.place())
+                .hint(match value.type_name() {
+                    "dictionary" => "loop over `dict | dict2items`",
+                    _ => "give a list, or use `| list`",
+                }),
             )),
         }
     }
@@ -92,32 +108,49 @@ impl TaskContext<'_> {
         };
         let Some(node) = &self.task.loop_control else { return Ok(control) };
         let shared = self.scope.shared();
-        let text = |node: &Node| self.run.templates.value(node, &shared).map(|v| v.reveal().to_string());
+        let text =
+            |node: &Node| self.run.templates.value(node, &shared).map(|v| v.reveal().to_string());
         let name = |key: &str, node: &Node| -> Result<String> {
             let name = text(node)?;
             if is_name(&name) {
                 return Ok(name);
             }
-            let error = Diagnostic::input(format!("`{key}` cannot be `{name}`: that is no name of a variable")).at(node.place());
+            let error = Diagnostic::input(format!(
+                "`{key}` cannot be `{name}`: that is no name of a variable"
+            ))
+            .at(node.place());
             Err(Box::new(error.said(format!("Invalid '{key}': Invalid variable name '{name}'."))))
         };
         let flag = |key: &str, node: &Node| -> Result<bool> {
             let value = self.run.templates.value(node, &shared)?;
-            bool::from_value(&value).map_err(|why| Box::new(unconvertible(key, "bool", &value, &why).at(node.place())))
+            bool::from_value(&value)
+                .map_err(|why| Box::new(unconvertible(key, "bool", &value, &why).at(node.place())))
         };
         for (key, value) in node.as_map().unwrap_or_default() {
             match key.as_str().unwrap_or_default() {
                 "loop_var" => control.variable = name("loop_var", value)?,
                 "index_var" => control.index = Some(name("index_var", value)?),
                 "label" => control.label = Some(value.clone()),
-                "pause" => control.pause = self.number(Some(value), "pause", &self.scope)?.unwrap_or(0.0),
+                "pause" => {
+                    control.pause = self.number(Some(value), "pause", &self.scope)?.unwrap_or(0.0)
+                }
                 "extended" => control.extended = flag("extended", value)?,
                 "extended_allitems" => control.allitems = flag("extended_allitems", value)?,
                 "break_when" => control.break_when = conditions_of(value),
                 other => {
-                    let known = ["loop_var", "index_var", "label", "pause", "extended", "extended_allitems", "break_when"];
+                    let known = [
+                        "loop_var",
+                        "index_var",
+                        "label",
+                        "pause",
+                        "extended",
+                        "extended_allitems",
+                        "break_when",
+                    ];
                     return Err(Box::new(
-                        Diagnostic::input(format!("`loop_control` has no `{other}`")).at(key.place()).nearest(other, known),
+                        Diagnostic::input(format!("`loop_control` has no `{other}`"))
+                            .at(key.place())
+                            .nearest(other, known),
                     ));
                 }
             }
@@ -127,8 +160,11 @@ impl TaskContext<'_> {
 
     /// Returns the scope for an item that depends on `what`, which is known only after apply.
     pub(crate) fn with_unknown_item(&self, what: &str) -> HostScope {
-        let mut locals = self.control().map(|control| control.locals(&[Value::Null], 0)).unwrap_or_default();
-        locals.retain(|name, _| !matches!(name.as_str(), Some("ansible_loop_var" | "ansible_index_var")));
+        let mut locals =
+            self.control().map(|control| control.locals(&[Value::Null], 0)).unwrap_or_default();
+        locals.retain(|name, _| {
+            !matches!(name.as_str(), Some("ansible_loop_var" | "ansible_index_var"))
+        });
         locals.values_mut().for_each(|value| *value = Value::unknown(what));
         let scope = self.scope.with_locals(locals);
         scope.hiding(self.hides(&scope))
@@ -143,7 +179,8 @@ impl TaskContext<'_> {
                 // As in Ansible, a false condition suppresses only undefined-variable errors in the
                 // loop expression.
                 if error.kind == Kind::Undefined
-                    && let Ok((Condition::False, condition)) = self.holds(&self.inherited.when, &self.scope)
+                    && let Ok((Condition::False, condition)) =
+                        self.holds(&self.inherited.when, &self.scope)
                 {
                     return self.skipped_by_condition(condition);
                 }
@@ -152,24 +189,31 @@ impl TaskContext<'_> {
         }
     }
 
-    /// Runs the task for each item of its loop, pipelined where that is safe, reports each item, and returns the combined outcome.
+    /// Runs the task for each item of its loop, pipelined where that is safe, reports each item,
+    /// and returns the combined outcome.
     async fn run_items(&self, looped: &Loop) -> Result<TaskOutcome> {
         let items = match self.items(looped)? {
             Items::Known(items) => items,
             Items::Unknown(what) => {
                 let scope = self.with_unknown_item(&what);
-                if let Ok((Condition::False, condition)) = self.holds(&self.inherited.when, &scope) {
+                if let Ok((Condition::False, condition)) = self.holds(&self.inherited.when, &scope)
+                {
                     return Ok(self.skipped_by_condition(condition));
                 }
-                let outcome = self.may_run(&scope, format!("runs for items that depend on {what}")).await;
-                return Ok(TaskOutcome { hidden: scope.hidden, ..self.without_unreported(outcome) });
+                let outcome =
+                    self.may_run(&scope, format!("runs for items that depend on {what}")).await;
+                return Ok(TaskOutcome {
+                    hidden: scope.hidden,
+                    ..self.without_unreported(outcome)
+                });
             }
         };
         let control = match self.control() {
             Ok(control) => control,
             Err(error) => {
                 // The task has not started, so Ansible reports the error without a prefix.
-                let mut outcome = TaskOutcome { hidden: self.no_log_of_loop(), ..TaskOutcome::broken(&error) };
+                let mut outcome =
+                    TaskOutcome { hidden: self.no_log_of_loop(), ..TaskOutcome::broken(&error) };
                 outcome.set_value("msg", error.words().into());
                 return Ok(outcome);
             }
@@ -179,7 +223,9 @@ impl TaskContext<'_> {
         let (before, last) = (Arc::new(self.effects_between_items()), Mutex::default());
         // Items are prepared lazily and sent one after another, so that the host receives them in
         // order.
-        let mut running = stream::iter(0..items.len()).map(|number| self.item(&control, &items, number, &before, &last)).buffered(most);
+        let mut running = stream::iter(0..items.len())
+            .map(|number| self.item(&control, &items, number, &before, &last))
+            .buffered(most);
         let mut outcomes = Vec::new();
         // As in ansible-core 2.21 and later, if one item ignores failures, the failures of all
         // items are ignored.
@@ -209,8 +255,12 @@ impl TaskContext<'_> {
             let ends = self.should_break(&control, &scope, &mut outcome);
             match outcome.status {
                 Status::Skipped => {}
-                Status::Unreachable => outcome.ignored = self.flag_in(&scope, "ignore_unreachable").unwrap_or(false),
-                Status::Failed => outcome.ignored = self.flag_in(&scope, "ignore_errors").unwrap_or(false),
+                Status::Unreachable => {
+                    outcome.ignored = self.flag_in(&scope, "ignore_unreachable").unwrap_or(false)
+                }
+                Status::Failed => {
+                    outcome.ignored = self.flag_in(&scope, "ignore_errors").unwrap_or(false)
+                }
                 _ => forgiven |= self.flag_in(&scope, "ignore_errors").unwrap_or(false),
             }
             if self.may_notify() && matches!(outcome.status, Status::Ok | Status::Unknown) {
@@ -223,7 +273,8 @@ impl TaskContext<'_> {
                 Ok(label) => Some(label),
                 // The label may refer to results that a skipped item does not have.
                 Err(error) if outcome.status == Status::Skipped => {
-                    outcome.warn(format!("Failed to template loop_control label: {}", error.words()));
+                    outcome
+                        .warn(format!("Failed to template loop_control label: {}", error.words()));
                     None
                 }
                 Err(error) => {
@@ -233,10 +284,16 @@ impl TaskContext<'_> {
                 }
             };
             forgiven |= outcome.ignored && outcome.status == Status::Failed;
-            let result = Arc::new(outcome.report(elapsed, Some(label.unwrap_or_else(|| "None".into()))));
-            self.run.observer.observe(&Event::ItemDone { task: self.name.clone(), host: self.host.to_string(), result });
+            let result =
+                Arc::new(outcome.report(elapsed, Some(label.unwrap_or_else(|| "None".into()))));
+            self.run.observer.observe(&Event::ItemDone {
+                task: self.name.clone(),
+                host: self.host.to_string(),
+                result,
+            });
             // With `ignore_unreachable`, a later item may still cause it to be ignored.
-            let unreachable = outcome.status == Status::Unreachable && self.inherited.nearest("ignore_unreachable").is_none();
+            let unreachable = outcome.status == Status::Unreachable
+                && self.inherited.nearest("ignore_unreachable").is_none();
             outcome.hide();
             self.finish_item(&scope, &outcome);
             *lock(&last) = Some(outcome.value.clone()).filter(|_| self.task.register.is_some());
@@ -245,9 +302,15 @@ impl TaskContext<'_> {
                 break;
             }
         }
-        let skipped = items.iter().zip(&outcomes).filter(|(_, outcome)| outcome.status == Status::Skipped).map(|(item, _)| item);
+        let skipped = items
+            .iter()
+            .zip(&outcomes)
+            .filter(|(_, outcome)| outcome.status == Status::Skipped)
+            .map(|(item, _)| item);
         let skipped: Vec<&Value> = skipped.collect();
-        if outcomes.len() < items.len() && self.start().await || !items.is_empty() && skipped.len() == items.len() {
+        if outcomes.len() < items.len() && self.start().await
+            || !items.is_empty() && skipped.len() == items.len()
+        {
             self.note_unevaluated();
         } else {
             skipped.into_iter().for_each(|item| self.note_skipped_item(item));
@@ -255,8 +318,14 @@ impl TaskContext<'_> {
         Ok(combine_items(outcomes, forgiven))
     }
 
-    /// Returns true if the loop ends after this item. A `break_when` that cannot be evaluated fails the item, and ends the loop too.
-    fn should_break(&self, control: &LoopControl, scope: &HostScope, outcome: &mut TaskOutcome) -> bool {
+    /// Returns true if the loop ends after this item. A `break_when` that cannot be evaluated fails
+    /// the item, and ends the loop too.
+    fn should_break(
+        &self,
+        control: &LoopControl,
+        scope: &HostScope,
+        outcome: &mut TaskOutcome,
+    ) -> bool {
         if control.break_when.is_empty() {
             return false;
         }
@@ -309,19 +378,27 @@ impl TaskContext<'_> {
     /// Adds the previous item's result to the scope, under the task's `register` name.
     fn with_previous_result(&self, scope: HostScope, last: &Mutex<Option<Value>>) -> HostScope {
         match (&self.task.register, lock(last).clone()) {
-            (Some(name), Some(result)) => scope.with_locals([(Value::str(name), result)].into_iter().collect()),
+            (Some(name), Some(result)) => {
+                scope.with_locals([(Value::str(name), result)].into_iter().collect())
+            }
             _ => scope,
         }
     }
 
     /// Returns true if an item may be sent before the previous one has finished.
     fn may_send_ahead(&self, control: &LoopControl) -> bool {
-        let carried = modules::registry::find(&self.task.action.module).is_some() || self.task.action.module.ends_with("template");
+        let carried = modules::registry::find(&self.task.action.module).is_some()
+            || self.task.action.module.ends_with("template");
         self.may_speculate && carried && control.pause == 0.0 && control.break_when.is_empty()
     }
 
     /// The label of an item in reports.
-    pub(crate) fn label(&self, control: &LoopControl, item: &Value, scope: &HostScope) -> Result<String> {
+    pub(crate) fn label(
+        &self,
+        control: &LoopControl,
+        item: &Value,
+        scope: &HostScope,
+    ) -> Result<String> {
         let label = match &control.label {
             None => item.clone(),
             Some(node) => match self.run.templates.value(node, &scope.shared()) {
@@ -406,8 +483,13 @@ fn combine_items(outcomes: Vec<TaskOutcome>, forgiven: bool) -> TaskOutcome {
     };
     let mut value = Map::default();
     value.insert("results".into(), Value::list(outcomes.iter().map(|o| o.value.clone())));
-    let warnings: Vec<Value> =
-        outcomes.iter().filter(|o| !o.hidden).filter_map(|o| o.value.get("warnings")?.as_list()).flatten().cloned().collect();
+    let warnings: Vec<Value> = outcomes
+        .iter()
+        .filter(|o| !o.hidden)
+        .filter_map(|o| o.value.get("warnings")?.as_list())
+        .flatten()
+        .cloned()
+        .collect();
     if !warnings.is_empty() {
         value.insert("warnings".into(), warnings.into());
     }
@@ -418,20 +500,26 @@ fn combine_items(outcomes: Vec<TaskOutcome>, forgiven: bool) -> TaskOutcome {
             changed => Value::Bool(changed == Changed::Yes),
         },
     );
-    let may_fail = status != Status::Failed && outcomes.iter().any(|o| matches!(o.value.get("failed"), Some(Value::Unknown(_))));
-    value.insert("failed".into(), if may_fail { Value::unknown("failed") } else { Value::Bool(status == Status::Failed) });
+    let may_fail = status != Status::Failed
+        && outcomes.iter().any(|o| matches!(o.value.get("failed"), Some(Value::Unknown(_))));
+    value.insert(
+        "failed".into(),
+        if may_fail { Value::unknown("failed") } else { Value::Bool(status == Status::Failed) },
+    );
     let msg = match status {
         Status::Failed => "One or more items failed",
         Status::Skipped if outcomes.is_empty() => "No items in the list",
         Status::Skipped => "All items skipped",
         _ => "All items completed",
     };
-    let entry = if status == Status::Skipped && outcomes.is_empty() { "skipped_reason" } else { "msg" };
+    let entry =
+        if status == Status::Skipped && outcomes.is_empty() { "skipped_reason" } else { "msg" };
     value.insert(entry.into(), msg.into());
     if status == Status::Skipped {
         value.insert("skipped".into(), Value::Bool(true));
     }
-    let failure = outcomes.iter().find(|o| matches!(o.status, Status::Failed | Status::Unreachable));
+    let failure =
+        outcomes.iter().find(|o| matches!(o.status, Status::Failed | Status::Unreachable));
     let mut facts: Option<Map> = None;
     for more in outcomes.iter().filter_map(|o| o.facts.as_ref()) {
         facts.get_or_insert_default().extend(more.clone());
@@ -452,11 +540,15 @@ fn combine_items(outcomes: Vec<TaskOutcome>, forgiven: bool) -> TaskOutcome {
         quiet: false,
         hidden: !outcomes.is_empty() && outcomes.iter().all(|o| o.hidden),
         broken: outcomes.iter().any(|o| o.broken),
-        message: failure.or_else(|| outcomes.iter().find(|o| o.status == status)).and_then(|o| o.message.clone()),
+        message: failure
+            .or_else(|| outcomes.iter().find(|o| o.status == status))
+            .and_then(|o| o.message.clone()),
         hint: failure.and_then(|o| o.hint.clone()),
         problem: failure.and_then(|o| o.problem.clone()),
         delegate: outcomes.last().and_then(|o| o.delegate.clone()),
-        earlier: !outcomes.is_empty() && outcomes.iter().all(|o| o.earlier || o.status == Status::Skipped) && !all_skipped,
+        earlier: !outcomes.is_empty()
+            && outcomes.iter().all(|o| o.earlier || o.status == Status::Skipped)
+            && !all_skipped,
         facts,
         learner: outcomes.last().map_or(FactOwner::Own, |o| o.learner.clone()),
         set: outcomes.iter().flat_map(|o| o.set.clone()).collect(),

@@ -52,7 +52,11 @@ impl TaskContext<'_> {
             let good = match &self.task.until {
                 Some(node) if tries > 1 => {
                     let seen = self.seeing(scope, &outcome);
-                    match self.holds(&conditions_of(node), &seen).map_err(|error| error.said_while("An 'until' expression failed"))?.0 {
+                    match self
+                        .holds(&conditions_of(node), &seen)
+                        .map_err(|error| error.said_while("An 'until' expression failed"))?
+                        .0
+                    {
                         Condition::True => true,
                         Condition::False => false,
                         Condition::Unknown(_) => return Ok(outcome),
@@ -69,7 +73,12 @@ impl TaskContext<'_> {
                 return Ok(outcome);
             }
             // Waiting does not help if a change is pending, because a plan does not make it.
-            let may_help = || only_looked && attempt < tries && began.elapsed() < PLAN_RETRY_TIMEOUT && self.run.progress.is_untouched();
+            let may_help = || {
+                only_looked
+                    && attempt < tries
+                    && began.elapsed() < PLAN_RETRY_TIMEOUT
+                    && self.run.progress.is_untouched()
+            };
             if !self.run.live && !may_help() {
                 return Ok(outcome);
             }
@@ -80,14 +89,25 @@ impl TaskContext<'_> {
                 // `failed_when` takes precedence.
                 if outcome.status != Status::Failed && self.task.failed_when.is_none() {
                     outcome.status = Status::Failed;
-                    outcome.message.get_or_insert_with(|| format!("gave up after {tries} tries: `until` never held"));
+                    outcome.message.get_or_insert_with(|| {
+                        format!("gave up after {tries} tries: `until` never held")
+                    });
                 }
                 return Ok(outcome);
             }
             let left = tries - attempt;
-            self.run.observer.observe(&Event::Retry { task: self.name.clone(), host: self.host.to_string(), left });
+            self.run.observer.observe(&Event::Retry {
+                task: self.name.clone(),
+                host: self.host.to_string(),
+                left,
+            });
             let pause = Duration::from_secs_f64(delay);
-            tokio::time::sleep(if self.run.live { pause } else { pause.min(PLAN_RETRY_TIMEOUT / 10) }).await;
+            tokio::time::sleep(if self.run.live {
+                pause
+            } else {
+                pause.min(PLAN_RETRY_TIMEOUT / 10)
+            })
+            .await;
             attempt += 1;
         }
     }
@@ -102,11 +122,21 @@ impl TaskContext<'_> {
         let done = match limit {
             // The agent enforces the timeout on the host. This one limits waiting on the
             // controller.
-            Some(limit) => Box::pin(tokio::time::timeout(limit + Duration::from_secs(15), action::perform(self, scope))).await,
+            Some(limit) => {
+                Box::pin(tokio::time::timeout(
+                    limit + Duration::from_secs(15),
+                    action::perform(self, scope),
+                ))
+                .await
+            }
             None => Ok(action::perform(self, scope).await),
         };
         match (done, limit) {
-            (Ok(Ok(done)), Some(limit)) if done.status == Status::Failed && started.elapsed() >= limit => done.timed_out(limit),
+            (Ok(Ok(done)), Some(limit))
+                if done.status == Status::Failed && started.elapsed() >= limit =>
+            {
+                done.timed_out(limit)
+            }
             (Ok(done), _) => self.result_of(done),
             (Err(_), limit) => ActionResult::failed("").timed_out(limit.unwrap_or_default()),
         }

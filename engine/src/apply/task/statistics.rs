@@ -12,8 +12,12 @@ pub(crate) fn count(run: &Run, host: &str, module: &str, result: &TaskResult) {
         match result.status {
             // An include counts once for each item of its loop.
             Status::Ok => {
-                c.ok +=
-                    result.value.get("include").filter(|_| module.starts_with("include")).and_then(Value::as_list).map_or(1, <[Value]>::len)
+                c.ok += result
+                    .value
+                    .get("include")
+                    .filter(|_| module.starts_with("include"))
+                    .and_then(Value::as_list)
+                    .map_or(1, <[Value]>::len)
             }
             Status::Skipped => c.skipped += 1,
             Status::Unknown => c.unknown += 1,
@@ -30,11 +34,15 @@ pub(crate) fn count(run: &Run, host: &str, module: &str, result: &TaskResult) {
             Status::Unreachable => c.unreachable += 1,
         }
         // The host does not record what a failed task declares.
-        let lost = result.ignored && matches!(result.status, Status::Failed | Status::Unreachable) && !declares_nothing(module);
+        let lost = result.ignored
+            && matches!(result.status, Status::Failed | Status::Unreachable)
+            && !declares_nothing(module);
         let open = result.status == Status::Unknown && result.changed != Changed::No;
         c.undecided += usize::from(lost || open);
         let forgiven = result.status == Status::Failed && result.ignored;
-        c.changed += usize::from(result.changed == Changed::Yes && (result.status == Status::Ok || forgiven));
+        c.changed += usize::from(
+            result.changed == Changed::Yes && (result.status == Status::Ok || forgiven),
+        );
     });
 }
 

@@ -39,35 +39,53 @@ impl TaskContext<'_> {
         outcome
     }
 
-    /// Returns the unknown outcome of a task that may run, and its arguments if it may change the host.
+    /// Returns the unknown outcome of a task that may run, and its arguments if it may change the
+    /// host.
     fn describe_possible_run(&self, scope: &HostScope, why: String) -> (TaskOutcome, Option<Map>) {
-        let mut outcome = TaskOutcome { runs: false, ..TaskOutcome::unknown(self.register_name(), why) };
+        let mut outcome =
+            TaskOutcome { runs: false, ..TaskOutcome::unknown(self.register_name(), why) };
         let module = short_name(&self.task.action.module);
         let whence = self.whence();
         without_executing(|| {
-            outcome.may_set = self.names_set(scope, module).into_iter().map(|names| (names, whence.clone())).collect();
+            outcome.may_set = self
+                .names_set(scope, module)
+                .into_iter()
+                .map(|names| (names, whence.clone()))
+                .collect();
             if !subject::may_change_host(module) {
                 return (outcome, None);
             }
-            let args = arguments(self, scope).unwrap_or_else(|_| subject::render_arguments(self, scope));
+            let args =
+                arguments(self, scope).unwrap_or_else(|_| subject::render_arguments(self, scope));
             let args = with_secrets_marked(module, args, scope.hidden);
             outcome.changes = vec![subject::change(self, scope, module, &args)];
             (outcome, Some(args))
         })
     }
 
-    /// In a plan, makes `failed` unknown in the result of a task that may fail without stopping its host.
+    /// In a plan, makes `failed` unknown in the result of a task that may fail without stopping its
+    /// host.
     pub(crate) fn leave_failure_open(&self, scope: &HostScope, outcome: &mut TaskOutcome) {
         if self.run.fleet.prediction.is_none() || outcome.status != Status::Ok {
             return;
         }
         // A plan can predict failures of file changes, but not of programs.
-        let runs_program = |change: &Change| !matches!(change.kind.as_str(), "file" | "directory" | "link");
-        let is_uncertain =
-            may_fail(outcome) && !outcome.changes.is_empty() || !outcome.unreported.is_empty() || outcome.changes.iter().any(runs_program);
-        let never_fails = self.task.failed_when.as_ref().is_some_and(|node| matches!(node.data(), Data::Bool(false)));
-        let is_handled = || self.inherited.sections.iter().any(|section| section.rescues || section.always);
-        if is_uncertain && !never_fails && (self.flag_in(scope, "ignore_errors").unwrap_or(true) || is_handled()) {
+        let runs_program =
+            |change: &Change| !matches!(change.kind.as_str(), "file" | "directory" | "link");
+        let is_uncertain = may_fail(outcome) && !outcome.changes.is_empty()
+            || !outcome.unreported.is_empty()
+            || outcome.changes.iter().any(runs_program);
+        let never_fails = self
+            .task
+            .failed_when
+            .as_ref()
+            .is_some_and(|node| matches!(node.data(), Data::Bool(false)));
+        let is_handled =
+            || self.inherited.sections.iter().any(|section| section.rescues || section.always);
+        if is_uncertain
+            && !never_fails
+            && (self.flag_in(scope, "ignore_errors").unwrap_or(true) || is_handled())
+        {
             for name in ["failed", "msg"] {
                 outcome.set_value(name, Value::unknown(name));
             }
@@ -78,16 +96,35 @@ impl TaskContext<'_> {
     pub(super) fn names_set(&self, scope: &HostScope, module: &str) -> Vec<UncertainNames> {
         match module {
             "set_fact" => {
-                let names = self.task.action.args.iter().map(|(name, _)| name).filter(|name| *name != "cacheable");
-                names.map(|name| if name.contains("{{") { UncertainNames::Any } else { UncertainNames::Set(name.clone()) }).collect()
+                let names = self
+                    .task
+                    .action
+                    .args
+                    .iter()
+                    .map(|(name, _)| name)
+                    .filter(|name| *name != "cacheable");
+                names
+                    .map(|name| {
+                        if name.contains("{{") {
+                            UncertainNames::Any
+                        } else {
+                            UncertainNames::Set(name.clone())
+                        }
+                    })
+                    .collect()
             }
             "include_vars" => {
                 // Arguments that cannot be rendered count as unknown.
-                let args = arguments(self, scope).unwrap_or_else(|_| Map::from_iter([("file".into(), Value::unknown("file"))]));
+                let args = arguments(self, scope)
+                    .unwrap_or_else(|_| Map::from_iter([("file".into(), Value::unknown("file"))]));
                 include_vars::names(self, scope, &args)
             }
-            _ if controller_actions::has(module, Trait::GathersFacts) => vec![UncertainNames::Facts],
-            _ if modules::registry::find(module).is_some_and(|module| module.tells_facts) => vec![UncertainNames::Facts],
+            _ if controller_actions::has(module, Trait::GathersFacts) => {
+                vec![UncertainNames::Facts]
+            }
+            _ if modules::registry::find(module).is_some_and(|module| module.tells_facts) => {
+                vec![UncertainNames::Facts]
+            }
             _ => Vec::new(),
         }
     }
@@ -98,8 +135,14 @@ impl TaskContext<'_> {
         let may_be_open = !self.run.live || self.name.checks || !self.run.settings.aims.is_empty();
         match outcome.status {
             Status::Unknown if !may_be_open => {
-                let why = outcome.message.unwrap_or_else(|| "it depends on what is not known".to_owned());
-                TaskOutcome::of(ActionResult::failed(format!("not done: {why}, which a task in check mode left open")), "")
+                let why =
+                    outcome.message.unwrap_or_else(|| "it depends on what is not known".to_owned());
+                TaskOutcome::of(
+                    ActionResult::failed(format!(
+                        "not done: {why}, which a task in check mode left open"
+                    )),
+                    "",
+                )
             }
             _ => outcome,
         }
@@ -109,12 +152,22 @@ impl TaskContext<'_> {
 /// Lists a task in a `rescue` as one that may run. If the plan cannot predict whether the block
 /// fails, the task's effects are unknown from then on. If the block can only fail through a planned
 /// change, the rest of the plan assumes that it succeeds.
-pub(crate) async fn imagine(run: &Arc<Run>, batch: &Arc<Batch>, step: &Arc<Step>, host: &Arc<str>, slot: &QueueSlot, snapshot: &Snapshot) {
+pub(crate) async fn imagine(
+    run: &Arc<Run>,
+    batch: &Arc<Batch>,
+    step: &Arc<Step>,
+    host: &Arc<str>,
+    slot: &QueueSlot,
+    snapshot: &Snapshot,
+) {
     let Some(task) = step.task() else { return };
     let scope = scope_of(run, batch, step, host, snapshot);
     // The task does not start, so it must not be reported as running.
     let started = OnceCell::new_with(Some(true));
-    let ctx = TaskContext { started, ..TaskContext::new((run, batch), (step, task), host, scope, (slot, snapshot)) };
+    let ctx = TaskContext {
+        started,
+        ..TaskContext::new((run, batch), (step, task), host, scope, (slot, snapshot))
+    };
     let why = "runs only if a task before it fails";
     let is_expected = run.progress.may_rescue(host, &step.context.sections);
     let describe = async {
@@ -140,7 +193,13 @@ pub(crate) async fn imagine_included(
     let host: Arc<str> = around.host.into();
     let scope = scope_of(around.run, around.batch, step, &host, around.snapshot);
     let started = OnceCell::new_with(Some(true));
-    let of = TaskContext::new((around.run, around.batch), (step, task), &host, scope, (around.slot, around.snapshot));
+    let of = TaskContext::new(
+        (around.run, around.batch),
+        (step, task),
+        &host,
+        scope,
+        (around.slot, around.snapshot),
+    );
     let ctx = TaskContext { started, uncertain_include: Some(inclusion.clone()), ..of };
     // The task's own condition may rule it out.
     if matches!(ctx.holds(&ctx.inherited.when, &ctx.scope), Ok((Condition::False, _))) {
@@ -156,41 +215,67 @@ impl TaskContext<'_> {
     /// Returns the task's registered names as variables that may be set.
     fn may_register(&self) -> impl Iterator<Item = (UncertainNames, String)> + '_ {
         let whence = self.whence();
-        self.task.registered_names().map(move |name| (UncertainNames::Set(name.clone()), whence.clone()))
+        self.task
+            .registered_names()
+            .map(move |name| (UncertainNames::Set(name.clone()), whence.clone()))
     }
 
-    /// Lists a task that the plan does not reach as one that may run, together with its handlers. With `affects_later_tasks`, everything
-    /// that it may set or change becomes unknown, and the variables are returned.
-    async fn imagined(&self, why: &str, affects_later_tasks: bool) -> Vec<(UncertainNames, String)> {
+    /// Lists a task that the plan does not reach as one that may run, together with its handlers.
+    /// With `affects_later_tasks`, everything that it may set or change becomes unknown, and the
+    /// variables are returned.
+    async fn imagined(
+        &self,
+        why: &str,
+        affects_later_tasks: bool,
+    ) -> Vec<(UncertainNames, String)> {
         let (mut may_set, mut changes) = (Vec::new(), Vec::new());
         for scope in self.possible_items() {
-            let outcome =
-                if affects_later_tasks { self.may_run(&scope, why.into()).await } else { self.describe_possible_run(&scope, why.into()).0 };
+            let outcome = if affects_later_tasks {
+                self.may_run(&scope, why.into()).await
+            } else {
+                self.describe_possible_run(&scope, why.into()).0
+            };
             may_set.clone_from(&outcome.may_set);
             changes.extend(outcome.changes);
         }
         if !changes.is_empty() {
-            let outcome =
-                TaskOutcome { changes, hidden: self.hides(&self.scope), ..TaskOutcome::unknown(self.register_name(), why.into()) };
+            let outcome = TaskOutcome {
+                changes,
+                hidden: self.hides(&self.scope),
+                ..TaskOutcome::unknown(self.register_name(), why.into())
+            };
             self.report_possible_run(&self.without_unreported(outcome));
         }
         if !self.changes_nothing()
             && let Ok(names) = self.notified(&self.scope)
         {
             // A missing handler is reported only if its task definitely runs.
-            let known = names.into_iter().filter(|(name, _)| !self.batch.handlers_called(self.run, name).is_empty()).collect();
+            let known = names
+                .into_iter()
+                .filter(|(name, _)| !self.batch.handlers_called(self.run, name).is_empty())
+                .collect();
             let _ = handlers::notify(self, known, false);
         }
-        if affects_later_tasks { self.leave_open(self.may_register().chain(may_set).collect()) } else { Vec::new() }
+        if affects_later_tasks {
+            self.leave_open(self.may_register().chain(may_set).collect())
+        } else {
+            Vec::new()
+        }
     }
 
-    /// Returns the scope of each loop item for which a task that may run would act, or the task's own scope if it has no loop.
+    /// Returns the scope of each loop item for which a task that may run would act, or the task's
+    /// own scope if it has no loop.
     fn possible_items(&self) -> Vec<HostScope> {
-        let Some(looped) = &self.task.looped else { return vec![self.scope.hiding(self.hides(&self.scope))] };
-        let (Ok(Items::Known(items)), Ok(control)) = (without_executing(|| self.items(looped)), self.control()) else {
+        let Some(looped) = &self.task.looped else {
+            return vec![self.scope.hiding(self.hides(&self.scope))];
+        };
+        let (Ok(Items::Known(items)), Ok(control)) =
+            (without_executing(|| self.items(looped)), self.control())
+        else {
             return vec![self.with_unknown_item("the loop's items")];
         };
-        let scopes = (0..items.len()).map(|number| self.scope.with_locals(control.locals(&items, number)));
+        let scopes =
+            (0..items.len()).map(|number| self.scope.with_locals(control.locals(&items, number)));
         scopes.map(|scope| scope.hiding(self.hides(&scope))).collect()
     }
 
@@ -215,7 +300,10 @@ impl TaskContext<'_> {
     }
 
     /// Marks these host variables as unknown in the plan, each with its origin, and returns them.
-    pub(crate) fn leave_open(&self, may_set: Vec<(UncertainNames, String)>) -> Vec<(UncertainNames, String)> {
+    pub(crate) fn leave_open(
+        &self,
+        may_set: Vec<(UncertainNames, String)>,
+    ) -> Vec<(UncertainNames, String)> {
         for (names, whence) in &may_set {
             self.run.fleet.add_uncertain(self.host, names.clone(), whence.clone());
         }
@@ -230,9 +318,19 @@ pub(crate) fn may_fail(outcome: &TaskOutcome) -> bool {
 
 /// Returns true if the task runs a command that is only partly unknown. That is always a change.
 pub(crate) fn surely_runs(ctx: &TaskContext<'_>, outcome: &TaskOutcome) -> bool {
-    let may_not =
-        ctx.task.changed_when.is_some() || ctx.task.action.args.iter().any(|(name, _)| matches!(name.as_str(), "creates" | "removes"));
-    outcome.runs && !may_not && outcome.changes.iter().any(|change| matches!(change.kind.as_str(), "command" | "shell" | "raw" | "script"))
+    let may_not = ctx.task.changed_when.is_some()
+        || ctx
+            .task
+            .action
+            .args
+            .iter()
+            .any(|(name, _)| matches!(name.as_str(), "creates" | "removes"));
+    outcome.runs
+        && !may_not
+        && outcome
+            .changes
+            .iter()
+            .any(|change| matches!(change.kind.as_str(), "command" | "shell" | "raw" | "script"))
 }
 
 /// Returns true if a step is in a `rescue` section.

@@ -53,9 +53,11 @@ pub(super) struct Where {
 ///
 /// A single argument is run by the host's shell: `engine run web 'df -h | tail -1'`
 ///
-/// Several arguments are run as a command, without a shell: `engine run web systemctl restart nginx`
+/// Several arguments are run as a command, without a shell:
+/// `engine run web systemctl restart nginx`
 ///
-/// With `--module`, the arguments are passed to the module: `engine run web -b -m apt name=nginx state=present`
+/// With `--module`, the arguments are passed to the module:
+/// `engine run web -b -m apt name=nginx state=present`
 #[derive(Debug, clap::Args)]
 pub(crate) struct RunTask {
     #[command(flatten)]
@@ -64,7 +66,13 @@ pub(crate) struct RunTask {
     #[arg(short = 'm', long, value_name = "MODULE")]
     module: Option<String>,
     /// The command or module arguments as a single string, as with `ansible -a`
-    #[arg(short = 'a', long, value_name = "ARGS", allow_hyphen_values = true, conflicts_with = "words")]
+    #[arg(
+        short = 'a',
+        long,
+        value_name = "ARGS",
+        allow_hyphen_values = true,
+        conflicts_with = "words"
+    )]
     args: Option<String>,
     /// Command to run, or module arguments as `name=value` pairs
     #[arg(value_name = "ARG", trailing_var_arg = true, allow_hyphen_values = true)]
@@ -81,9 +89,16 @@ pub(crate) struct AdHoc {
     #[arg(short = 'm', long = "module-name", value_name = "MODULE")]
     module: Option<String>,
     /// Module arguments, as `name=value` pairs or a JSON object
-    #[arg(short = 'a', long = "args", value_name = "ARGS", default_value = "", allow_hyphen_values = true)]
+    #[arg(
+        short = 'a',
+        long = "args",
+        value_name = "ARGS",
+        default_value = "",
+        allow_hyphen_values = true
+    )]
     args: String,
-    /// Directory to treat as the playbook directory [default: the `playbook_dir` setting, or the current directory]
+    /// Directory to treat as the playbook directory [default: the `playbook_dir` setting, or the
+    /// current directory]
     #[arg(long, value_name = "DIR")]
     playbook_dir: Option<PathBuf>,
     /// Run the task asynchronously, with this time limit in seconds
@@ -102,20 +117,36 @@ pub(crate) struct AdHoc {
 
 impl Where {
     /// Opens a session whose only playbook is a single play containing this task.
-    fn session(&self, name: &str, folder: Option<&std::path::Path>, mut task: Json, lenient: bool) -> Result<Session, Vec<Diagnostic>> {
+    fn session(
+        &self,
+        name: &str,
+        folder: Option<&std::path::Path>,
+        mut task: Json,
+        lenient: bool,
+    ) -> Result<Session, Vec<Diagnostic>> {
         if let Some(seconds) = self.task_timeout {
             task["timeout"] = seconds.into();
         }
         let play = json!([{ "name": name, "hosts": self.pattern, "gather_facts": false, "tasks": [task] }]);
-        let playbook = PlaybookOptions { extra_vars: self.extra_vars.clone(), ..PlaybookOptions::default() };
-        let text = (crate::cli::setup::session::base_folder(folder).join("adhoc"), play.to_string());
-        let hosts = InventoryOptions { lenient: lenient || self.hosts.lenient, ..self.hosts.clone() };
+        let playbook =
+            PlaybookOptions { extra_vars: self.extra_vars.clone(), ..PlaybookOptions::default() };
+        let text =
+            (crate::cli::setup::session::base_folder(folder).join("adhoc"), play.to_string());
+        let hosts =
+            InventoryOptions { lenient: lenient || self.hosts.lenient, ..self.hosts.clone() };
         Session::of_text(&hosts, &playbook, &self.connection, self.diff, text)
     }
 
-    /// Runs the task and returns the finished run. With `--list-hosts`, prints the hosts instead and returns `None`.
-    fn perform(&self, session: &Session, one_line: bool, tree: Option<&Path>) -> Result<Option<Arc<Run>>, Vec<Diagnostic>> {
-        let output = Minimal::new(self.one_line || one_line, self.diff).with_diff_context(Config::read().diff_context());
+    /// Runs the task and returns the finished run. With `--list-hosts`, prints the hosts instead
+    /// and returns `None`.
+    fn perform(
+        &self,
+        session: &Session,
+        one_line: bool,
+        tree: Option<&Path>,
+    ) -> Result<Option<Arc<Run>>, Vec<Diagnostic>> {
+        let output = Minimal::new(self.one_line || one_line, self.diff)
+            .with_diff_context(Config::read().diff_context());
         let mut observers: Vec<Arc<dyn Observer>> = vec![Arc::new(output)];
         if let Some(folder) = tree.filter(|_| !self.list_hosts) {
             observers.push(Arc::new(Tree::of(folder).map_err(|error| vec![*error])?));
@@ -139,20 +170,28 @@ impl Where {
 impl RunTask {
     pub(crate) fn run(&self) -> Done {
         let task = match (&self.module, self.words.as_slice()) {
-            (module, []) if self.args.is_some() => json!({ module.as_deref().unwrap_or("command"): self.args }),
+            (module, []) if self.args.is_some() => {
+                json!({ module.as_deref().unwrap_or("command"): self.args })
+            }
             (Some(module), []) => json!({ module: null }),
             (Some(module), words) => json!({ module: arguments(module, words) }),
             (None, []) if self.at.list_hosts => json!({ "ping": null }),
             (None, []) => {
-                let error = Diagnostic::new(language::diagnostic::Kind::Usage, "there is nothing to run");
-                return Err(vec![error.hint("`engine run PATTERN COMMAND…`, or `--module MODULE NAME=VALUE…`")]);
+                let error =
+                    Diagnostic::new(language::diagnostic::Kind::Usage, "there is nothing to run");
+                return Err(vec![
+                    error.hint("`engine run PATTERN COMMAND…`, or `--module MODULE NAME=VALUE…`"),
+                ]);
             }
             (None, [line]) => json!({ "shell": { "cmd": line } }),
             (None, words) => json!({ "command": { "argv": words, "expand_argument_vars": false } }),
         };
         let mut session = self.at.session("engine run", None, task, false)?;
         session.declare_nothing();
-        Ok(self.at.perform(&session, false, None)?.map_or(language::diagnostic::EXIT_DONE, |run| crate::cli::plan::code(&run)))
+        Ok(self
+            .at
+            .perform(&session, false, None)?
+            .map_or(language::diagnostic::EXIT_DONE, |run| crate::cli::plan::code(&run)))
     }
 }
 
@@ -160,7 +199,9 @@ impl RunTask {
 /// `name=value` (values may contain spaces) and the module takes no free-form argument, and
 /// otherwise a single string.
 fn arguments(module: &str, words: &[String]) -> Json {
-    let pair = |word: &String| word.split_once('=').map(|(name, value)| (name.to_owned(), Json::from(value)));
+    let pair = |word: &String| {
+        word.split_once('=').map(|(name, value)| (name.to_owned(), Json::from(value)))
+    };
     let pairs: Option<serde_json::Map<String, Json>> = words.iter().map(pair).collect();
     match pairs {
         Some(pairs) if !takes_text(module) => pairs.into(),
@@ -172,37 +213,59 @@ impl AdHoc {
     /// Creates the command from a module and its arguments, as given by `-m` and `-a`.
     pub(super) fn of(at: Where, module: &str, args: &str, playbook_dir: Option<PathBuf>) -> AdHoc {
         let module = Some(module.to_owned());
-        AdHoc { at, module, args: args.to_owned(), playbook_dir, background: None, poll: 15, tree: None, flush_cache: false }
+        AdHoc {
+            at,
+            module,
+            args: args.to_owned(),
+            playbook_dir,
+            background: None,
+            poll: 15,
+            tree: None,
+            flush_cache: false,
+        }
     }
 
     /// Returns the module to run: `-m`, then the `module_name` setting, then `command`.
     fn module(&self, config: &Config) -> String {
-        let configured = || config.text("", "defaults", "module_name").unwrap_or_else(|| "command".into());
+        let configured =
+            || config.text("", "defaults", "module_name").unwrap_or_else(|| "command".into());
         self.module.clone().unwrap_or_else(configured)
     }
 
     /// Returns the module arguments: `-a`, or else the `module_args` setting.
     fn args(&self, config: &Config) -> String {
         let configured = || config.text("ANSIBLE_MODULE_ARGS", "defaults", "module_args");
-        Some(self.args.clone()).filter(|args| !args.is_empty()).or_else(configured).unwrap_or_default()
+        Some(self.args.clone())
+            .filter(|args| !args.is_empty())
+            .or_else(configured)
+            .unwrap_or_default()
     }
 
     pub(crate) fn run(&self) -> Result<u8, Vec<Diagnostic>> {
         let config = Config::read();
         let module = self.module(&config);
         let short = crate::playbook::short_name(&module);
-        if matches!(short, "command" | "shell" | "raw" | "script") && self.args(&config).trim().is_empty() && !self.at.list_hosts {
+        if matches!(short, "command" | "shell" | "raw" | "script")
+            && self.args(&config).trim().is_empty()
+            && !self.at.list_hosts
+        {
             tell(&format!("[ERROR]: No argument passed to {module} module\n"));
             return Ok(OPTIONS);
         }
         Ok(self.perform()?.map_or(0, |run| super::playbook::code(&run)))
     }
 
-    /// Runs the task and returns the finished run. With `--list-hosts`, prints the hosts instead and returns `None`.
+    /// Runs the task and returns the finished run. With `--list-hosts`, prints the hosts instead
+    /// and returns `None`.
     pub(super) fn perform(&self) -> Result<Option<Arc<Run>>, Vec<Diagnostic>> {
         let config = Config::read();
         let module = self.module(&config);
-        let mut session = self.at.session("Ansible Ad-Hoc", self.playbook_dir.as_deref(), self.task(&module, &self.args(&config)), true)?;
+        let mut session = self.at.session(
+            "Ansible Ad-Hoc",
+            self.playbook_dir.as_deref(),
+            self.task(&module, &self.args(&config)),
+            true,
+        )?;
         session.familiar(false);
         if self.flush_cache {
             session.flush_cache();

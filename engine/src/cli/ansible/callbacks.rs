@@ -6,8 +6,8 @@ use crate::cli::setup::config::Config;
 use crate::playbook::library;
 use crate::report::ansible::JobEvents;
 use crate::report::listeners::{
-    Callback, JsonOutput, Junit, JunitOptions, Letter, Listener, LogPlays, Login, Mail, Notices, ProfileTasks, PythonCallbacks, Slack,
-    Timer, Way, When,
+    Callback, JsonOutput, Junit, JunitOptions, Letter, Listener, LogPlays, Login, Mail, Notices,
+    ProfileTasks, PythonCallbacks, Slack, Timer, Way, When,
 };
 use crate::report::output::tell;
 use crate::report::tree::Tree;
@@ -16,7 +16,8 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 /// The built-in stdout callbacks. `awx_display` is the one that ansible-runner uses.
-const BUILTIN_STDOUT_CALLBACKS: [&str; 7] = ["awx_display", "debug", "default", "json", "minimal", "oneline", "yaml"];
+const BUILTIN_STDOUT_CALLBACKS: [&str; 7] =
+    ["awx_display", "debug", "default", "json", "minimal", "oneline", "yaml"];
 /// The default SMTP port.
 const DEFAULT_SMTP_PORT: u16 = 25;
 
@@ -37,22 +38,31 @@ pub(crate) struct About {
 /// Sets up the callbacks and notifications that are configured or found next to the playbook.
 /// Returns the event stream that feeds them, or `None` if there are none.
 pub(crate) fn events(config: &Config, about: &About) -> Option<JobEvents> {
-    let mut all: Vec<Box<dyn Listener>> = JobEvents::runner().filter(|_| about.output).into_iter().collect();
-    let output = config.text("ANSIBLE_STDOUT_CALLBACK", "defaults", "stdout_callback").filter(|_| about.output);
+    let mut all: Vec<Box<dyn Listener>> =
+        JobEvents::runner().filter(|_| about.output).into_iter().collect();
+    let output = config
+        .text("ANSIBLE_STDOUT_CALLBACK", "defaults", "stdout_callback")
+        .filter(|_| about.output);
     let enabled = enabled(config);
     let files = files(config, &about.playbook);
     let named = |name: &str| files.iter().find(|file| file.is(name));
     let mut python = Vec::new();
     let (mut speaks, mut json) = (false, None);
     if let Some(name) = &output {
-        match named(name).filter(|_| name != "awx_display").map(|file| file.path.clone()).or_else(|| find_in_collection(name, about)) {
+        match named(name)
+            .filter(|_| name != "awx_display")
+            .map(|file| file.path.clone())
+            .or_else(|| find_in_collection(name, about))
+        {
             Some(path) if !is_own_output(name) || named(name).is_some() => {
                 python.push(callback(config, name, path));
                 speaks = true;
             }
             _ if short(name) == "json" => json = Some(JsonOutput::default()),
             _ if is_own_output(name) => {}
-            _ => tell(&format!("[WARNING]: the output `{name}` is not there: the usual one is shown\n")),
+            _ => tell(&format!(
+                "[WARNING]: the output `{name}` is not there: the usual one is shown\n"
+            )),
         }
     }
     for name in &enabled {
@@ -66,14 +76,19 @@ pub(crate) fn events(config: &Config, about: &About) -> Option<JobEvents> {
             tell(&format!("[WARNING]: Skipping callback plugin '{name}', unable to load\n"));
         }
     }
-    let unasked = files.iter().filter(|file| !file.speaks && !file.waits && !enabled.iter().any(|name| file.is(name)));
+    let unasked = files
+        .iter()
+        .filter(|file| !file.speaks && !file.waits && !enabled.iter().any(|name| file.is(name)));
     python.extend(unasked.map(|file| callback(config, &file.name, file.path.clone())));
     all.extend(notices(config).map(|notices| Box::new(notices) as Box<dyn Listener>));
     let given = json!({
         "verbosity": about.verbosity, "colour": about.colour, "playbook": about.playbook, "arguments": about.arguments,
     });
     // Added last, so that their output appears where the built-in output would.
-    all.extend(PythonCallbacks::start(&python, speaks, &given).map(|callbacks| Box::new(callbacks) as Box<dyn Listener>));
+    all.extend(
+        PythonCallbacks::start(&python, speaks, &given)
+            .map(|callbacks| Box::new(callbacks) as Box<dyn Listener>),
+    );
     all.extend(json.map(|json| Box::new(json) as Box<dyn Listener>));
     JobEvents::heard_by(&about.playbook.display().to_string(), all)
 }
@@ -98,7 +113,11 @@ pub(super) fn is_own_output(name: &str) -> bool {
 fn enabled(config: &Config) -> Vec<String> {
     let list = config.list("ANSIBLE_CALLBACKS_ENABLED", "defaults", "callbacks_enabled");
     // The legacy name of the setting.
-    if list.is_empty() { config.list("ANSIBLE_CALLBACK_WHITELIST", "defaults", "callback_whitelist") } else { list }
+    if list.is_empty() {
+        config.list("ANSIBLE_CALLBACK_WHITELIST", "defaults", "callback_whitelist")
+    } else {
+        list
+    }
 }
 
 /// A callback plugin file, with the metadata that can be read without running it.
@@ -123,22 +142,36 @@ impl File {
 fn files(config: &Config, playbook: &Path) -> Vec<File> {
     let mut folders = vec![playbook.parent().unwrap_or(Path::new("")).join("callback_plugins")];
     folders.extend(config.paths("ANSIBLE_CALLBACK_PLUGINS", "defaults", "callback_plugins"));
-    folders.extend(language::collections::installed::home().map(|home| home.join(".ansible/plugins/callback")));
+    folders.extend(
+        language::collections::installed::home().map(|home| home.join(".ansible/plugins/callback")),
+    );
     folders.push("/usr/share/ansible/plugins/callback".into());
     let mut found: Vec<File> = Vec::new();
     for folder in folders {
-        let mut paths: Vec<PathBuf> = std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()).collect();
+        let mut paths: Vec<PathBuf> = std::fs::read_dir(folder)
+            .into_iter()
+            .flatten()
+            .flatten()
+            .map(|entry| entry.path())
+            .collect();
         paths.retain(|path| path.extension().is_some_and(|ending| ending == "py"));
         paths.sort();
         for path in paths {
-            let stem = path.file_stem().and_then(|stem| stem.to_str()).unwrap_or_default().to_owned();
+            let stem =
+                path.file_stem().and_then(|stem| stem.to_str()).unwrap_or_default().to_owned();
             let text = std::fs::read_to_string(&path).unwrap_or_default();
-            if stem.starts_with('_') || !text.contains("CallbackModule") || found.iter().any(|file| file.is(&stem)) {
+            if stem.starts_with('_')
+                || !text.contains("CallbackModule")
+                || found.iter().any(|file| file.is(&stem))
+            {
                 continue;
             }
             let says = |name: &str| super::doc::python_text(&text, name);
             let is_set = |name: &str| {
-                text.lines().any(|line| line.split_once('=').is_some_and(|(key, value)| key.trim() == name && value.trim() == "True"))
+                text.lines().any(|line| {
+                    line.split_once('=')
+                        .is_some_and(|(key, value)| key.trim() == name && value.trim() == "True")
+                })
             };
             found.push(File {
                 name: says("CALLBACK_NAME").unwrap_or(stem),
@@ -153,11 +186,13 @@ fn files(config: &Config, playbook: &Path) -> Vec<File> {
 
 /// Returns the path of a callback in an installed collection.
 fn find_in_collection(name: &str, about: &About) -> Option<PathBuf> {
-    let (collection, last) = name.rsplit_once('.').filter(|(collection, _)| collection.contains('.'))?;
+    let (collection, last) =
+        name.rsplit_once('.').filter(|(collection, _)| collection.contains('.'))?;
     let below = Path::new("plugins/callback").join(last).with_extension("py");
     let own = library::collection_folders(collection, &about.playbook).into_iter();
     let others = library::collections(&about.playbook).into_iter();
-    let others = others.map(|root| root.join("ansible_collections").join(collection.replacen('.', "/", 1)));
+    let others =
+        others.map(|root| root.join("ansible_collections").join(collection.replacen('.', "/", 1)));
     own.chain(others).map(|folder| folder.join(&below)).find(|path| path.is_file())
 }
 
@@ -168,7 +203,9 @@ fn callback(config: &Config, name: &str, path: PathBuf) -> Callback {
         .as_object()
         .into_iter()
         .flatten()
-        .map(|(option, about)| (option.clone(), json!({"type": about["type"], "value": value(config, about)})))
+        .map(|(option, about)| {
+            (option.clone(), json!({"type": about["type"], "value": value(config, about)}))
+        })
         .collect();
     Callback { name: name.to_owned(), path, options: options.into() }
 }
@@ -177,32 +214,54 @@ fn callback(config: &Config, name: &str, path: PathBuf) -> Callback {
 fn value(config: &Config, about: &Json) -> Json {
     let text = |value: &Json, name: &str| value[name].as_str().unwrap_or_default().to_owned();
     let all = |name: &str| about[name].as_array().cloned().unwrap_or_default();
-    let from_environment = all("env").iter().find_map(|source| std::env::var(text(source, "name")).ok());
-    let from_file = || all("ini").iter().find_map(|source| config.text("", &text(source, "section"), &text(source, "key")));
+    let from_environment =
+        all("env").iter().find_map(|source| std::env::var(text(source, "name")).ok());
+    let from_file = || {
+        all("ini")
+            .iter()
+            .find_map(|source| config.text("", &text(source, "section"), &text(source, "key")))
+    };
     from_environment.or_else(from_file).map_or_else(|| about["default"].clone(), Json::String)
 }
 
 /// Creates the named built-in callback with its documented options. Returns `None` if there is no
 /// such callback, and `Some(None)` if it is misconfigured.
 fn own(config: &Config, name: &str) -> Option<Option<Box<dyn Listener>>> {
-    let is_on = |variable: &str, section: &str, key: &str, other: bool| config.flag(variable, section, key).unwrap_or(other);
+    let is_on = |variable: &str, section: &str, key: &str, other: bool| {
+        config.flag(variable, section, key).unwrap_or(other)
+    };
     Some(match short(name) {
         _ if !is_bundled_name(name) => return None,
         "timer" => Some(Box::new(Timer(Instant::now()))),
         "profile_tasks" => {
-            let of = |variable: &str, key: &str| config.text(variable, "callback_profile_tasks", key);
-            let most = of("PROFILE_TASKS_TASK_OUTPUT_LIMIT", "task_output_limit").map_or(Some(20), |text| text.parse().ok());
-            let order = of("PROFILE_TASKS_SORT_ORDER", "sort_order").unwrap_or_else(|| "descending".into());
-            let summary_only = is_on("PROFILE_TASKS_SUMMARY_ONLY", "callback_profile_tasks", "summary_only", false);
+            let of =
+                |variable: &str, key: &str| config.text(variable, "callback_profile_tasks", key);
+            let most = of("PROFILE_TASKS_TASK_OUTPUT_LIMIT", "task_output_limit")
+                .map_or(Some(20), |text| text.parse().ok());
+            let order =
+                of("PROFILE_TASKS_SORT_ORDER", "sort_order").unwrap_or_else(|| "descending".into());
+            let summary_only = is_on(
+                "PROFILE_TASKS_SUMMARY_ONLY",
+                "callback_profile_tasks",
+                "summary_only",
+                false,
+            );
             Some(Box::new(ProfileTasks::new(most, order, summary_only)))
         }
         "log_plays" => {
-            let folder = config.paths("ANSIBLE_LOG_FOLDER", "callback_log_plays", "log_folder").into_iter().next();
-            LogPlays::new(folder.unwrap_or_else(|| "/var/log/ansible/hosts".into())).map(|log| Box::new(log) as Box<dyn Listener>)
+            let folder = config
+                .paths("ANSIBLE_LOG_FOLDER", "callback_log_plays", "log_folder")
+                .into_iter()
+                .next();
+            LogPlays::new(folder.unwrap_or_else(|| "/var/log/ansible/hosts".into()))
+                .map(|log| Box::new(log) as Box<dyn Listener>)
         }
         "junit" => Some(Box::new(Junit::new(junit(config)))),
         "tree" => {
-            let folder = config.paths("ANSIBLE_CALLBACK_TREE_DIR", "callback_tree", "directory").into_iter().next();
+            let folder = config
+                .paths("ANSIBLE_CALLBACK_TREE_DIR", "callback_tree", "directory")
+                .into_iter()
+                .next();
             match Tree::of(&folder.unwrap_or_else(|| config.path("~/.ansible/tree"))) {
                 Ok(tree) => Some(Box::new(tree)),
                 Err(error) => {
@@ -223,20 +282,39 @@ fn own(config: &Config, name: &str) -> Option<Option<Box<dyn Listener>>> {
                 url,
                 channel: of("SLACK_CHANNEL", "channel").unwrap_or_else(|| "#ansible".into()),
                 username: of("SLACK_USERNAME", "username").unwrap_or_else(|| "ansible".into()),
-                agent: of("", "http_agent").unwrap_or_else(|| concat!("engine/", env!("CARGO_PKG_VERSION")).into()),
-                validate_certs: is_on("SLACK_VALIDATE_CERTS", "callback_slack", "validate_certs", true),
+                agent: of("", "http_agent")
+                    .unwrap_or_else(|| concat!("engine/", env!("CARGO_PKG_VERSION")).into()),
+                validate_certs: is_on(
+                    "SLACK_VALIDATE_CERTS",
+                    "callback_slack",
+                    "validate_certs",
+                    true,
+                ),
             }))
         }
         "mail" => {
             let list = |key: &str| config.list("", "callback_mail", key);
             let Some(from) = config.text("", "callback_mail", "sender") else {
-                tell("[WARNING]: the callback `mail` needs `sender` in the section `callback_mail`\n");
+                tell(
+                    "[WARNING]: the callback `mail` needs `sender` in the section `callback_mail`\n",
+                );
                 return Some(None);
             };
-            let server = config.text("SMTPHOST", "callback_mail", "smtphost").unwrap_or_else(|| "localhost".into());
-            let port = config.text("", "callback_mail", "smtpport").and_then(|text| text.parse().ok()).unwrap_or(DEFAULT_SMTP_PORT);
+            let server = config
+                .text("SMTPHOST", "callback_mail", "smtphost")
+                .unwrap_or_else(|| "localhost".into());
+            let port = config
+                .text("", "callback_mail", "smtpport")
+                .and_then(|text| text.parse().ok())
+                .unwrap_or(DEFAULT_SMTP_PORT);
             let to = if list("to").is_empty() { vec!["root".into()] } else { list("to") };
-            Some(Box::new(Mail(Letter { way: Way::Server(server, port, None), from, to, cc: list("cc"), bcc: list("bcc") })))
+            Some(Box::new(Mail(Letter {
+                way: Way::Server(server, port, None),
+                from,
+                to,
+                cc: list("cc"),
+                bcc: list("bcc"),
+            })))
         }
         _ => return None,
     })
@@ -253,7 +331,8 @@ fn junit(config: &Config) -> JunitOptions {
         replace_out_of_tree_path: text("REPLACE_OUT_OF_TREE_PATH"),
         fail_on_change: is_on("FAIL_ON_CHANGE"),
         fail_on_ignore: is_on("FAIL_ON_IGNORE"),
-        include_setup_tasks_in_report: text("INCLUDE_SETUP_TASKS_IN_REPORT").is_none_or(|text| text.eq_ignore_ascii_case("true")),
+        include_setup_tasks_in_report: text("INCLUDE_SETUP_TASKS_IN_REPORT")
+            .is_none_or(|text| text.eq_ignore_ascii_case("true")),
         hide_task_arguments: is_on("HIDE_TASK_ARGUMENTS"),
         test_case_prefix: text("TEST_CASE_PREFIX").unwrap_or_default(),
     }
@@ -261,7 +340,11 @@ fn junit(config: &Config) -> JunitOptions {
 
 /// Returns the end-of-run notifications, if any are configured.
 fn notices(config: &Config) -> Option<Notices> {
-    let of = |key: &str| config.text(&format!("ENGINE_NOTIFY_{}", key.to_uppercase()), "notify", key).filter(|text| !text.is_empty());
+    let of = |key: &str| {
+        config
+            .text(&format!("ENGINE_NOTIFY_{}", key.to_uppercase()), "notify", key)
+            .filter(|text| !text.is_empty())
+    };
     let to = config.list("ENGINE_NOTIFY_MAIL", "notify", "mail");
     let (webhook, slack) = (of("webhook"), of("slack"));
     if webhook.is_none() && slack.is_none() && to.is_empty() {
@@ -272,18 +355,36 @@ fn notices(config: &Config) -> Option<Notices> {
         Some("change") => When::Change,
         Some("failure") => When::Failure,
         Some(other) => {
-            tell(&format!("[WARNING]: `on` of the section `notify` is always, change or failure, not `{other}`: always is meant\n"));
+            tell(&format!(
+                "[WARNING]: `on` of the section `notify` is always, change or failure, not `{other}`: always is meant\n"
+            ));
             When::Always
         }
     };
     let way = of("smtp").map_or(Way::Sendmail, |server| {
-        let (name, port) =
-            server.rsplit_once(':').and_then(|(name, port)| Some((name, port.parse().ok()?))).unwrap_or((&server, DEFAULT_SMTP_PORT));
-        let password = of("smtp_password_file").and_then(|path| std::fs::read_to_string(config.path(&path)).ok()).unwrap_or_default();
-        let login = of("smtp_user").map(|user| Login { user, password: password.trim_end_matches(['\r', '\n']).to_owned() });
+        let (name, port) = server
+            .rsplit_once(':')
+            .and_then(|(name, port)| Some((name, port.parse().ok()?)))
+            .unwrap_or((&server, DEFAULT_SMTP_PORT));
+        let password = of("smtp_password_file")
+            .and_then(|path| std::fs::read_to_string(config.path(&path)).ok())
+            .unwrap_or_default();
+        let login = of("smtp_user").map(|user| Login {
+            user,
+            password: password.trim_end_matches(['\r', '\n']).to_owned(),
+        });
         Way::Server(name.to_owned(), port, login)
     });
-    let from = of("mail_from").unwrap_or_else(|| format!("engine@{}", rustix::system::uname().nodename().to_string_lossy()));
+    let from = of("mail_from").unwrap_or_else(|| {
+        format!("engine@{}", rustix::system::uname().nodename().to_string_lossy())
+    });
     let mail = (!to.is_empty()).then(|| Letter { way, from, to, cc: Vec::new(), bcc: Vec::new() });
-    Some(Notices { when, webhook, slack, mail, started: crate::plan::saved::now(), failures: std::sync::Mutex::default() })
+    Some(Notices {
+        when,
+        webhook,
+        slack,
+        mail,
+        started: crate::plan::saved::now(),
+        failures: std::sync::Mutex::default(),
+    })
 }

@@ -18,7 +18,8 @@ use std::path::PathBuf;
 pub(crate) struct ConsoleProgram {
     #[command(flatten)]
     at: Where,
-    /// Directory to treat as the playbook directory [default: the `playbook_dir` setting, or the current directory]
+    /// Directory to treat as the playbook directory [default: the `playbook_dir` setting, or the
+    /// current directory]
     #[arg(long, value_name = "DIR")]
     playbook_dir: Option<PathBuf>,
 }
@@ -46,7 +47,8 @@ Enter a module name followed by its arguments, or one of these commands:
 /// # Errors
 /// Returns a usage error, or the help text if it was requested.
 pub(super) fn options() -> Result<ConsoleProgram, clap::Error> {
-    let command = ConsoleProgram::command().mut_arg("pattern", |pattern| pattern.required(false).default_value("all"));
+    let command = ConsoleProgram::command()
+        .mut_arg("pattern", |pattern| pattern.required(false).default_value("all"));
     ConsoleProgram::from_arg_matches(&command.try_get_matches()?)
 }
 
@@ -67,7 +69,13 @@ impl ConsoleProgram {
         let stdin = std::io::stdin();
         loop {
             if stdin.is_terminal() {
-                let user = self.at.connection.user.clone().or_else(|| std::env::var("USER").ok()).unwrap_or_default();
+                let user = self
+                    .at
+                    .connection
+                    .user
+                    .clone()
+                    .or_else(|| std::env::var("USER").ok())
+                    .unwrap_or_default();
                 crate::report::terminal::prompt(&format!(
                     "{user}@{}{} ",
                     self.at.pattern,
@@ -82,7 +90,9 @@ impl ConsoleProgram {
             match self.execute_line(line.trim()) {
                 Ok(Next::Line) => {}
                 Ok(Next::End) => return Ok(EXIT_DONE),
-                Err(errors) => errors.iter().for_each(|error| tell(&format!("[ERROR]: {}\n", super::program_name::told(error)))),
+                Err(errors) => errors.iter().for_each(|error| {
+                    tell(&format!("[ERROR]: {}\n", super::program_name::told(error)))
+                }),
             }
         }
     }
@@ -133,8 +143,16 @@ impl ConsoleProgram {
                 print(&format!("{word}: {}\n", if *setting { "yes" } else { "no" }));
             }
             _ if line.starts_with('!') => self.task("shell", line[1..].trim())?,
-            _ if known_module(word) || library::find(word, &[], &self.base().join("site.yml")).is_some() => self.task(word, rest)?,
-            _ => return wrong(format!("there is no command or module `{word}`: `help` lists the commands, `ansible-doc -l` the modules")),
+            _ if known_module(word)
+                || library::find(word, &[], &self.base().join("site.yml")).is_some() =>
+            {
+                self.task(word, rest)?
+            }
+            _ => {
+                return wrong(format!(
+                    "there is no command or module `{word}`: `help` lists the commands, `ansible-doc -l` the modules"
+                ));
+            }
         }
         Ok(Next::Line)
     }
@@ -152,8 +170,17 @@ impl ConsoleProgram {
     /// Lists the selected hosts, or the inventory's groups.
     fn list(&self, what: Option<&str>) -> Result<(), Vec<Diagnostic>> {
         let session = Session::without_playbook(&self.at.hosts, &self.at.connection)?;
-        let names = if what == Some("groups") { session.groups() } else { session.selected(&self.at.pattern)? };
-        print(&names.iter().map(|name| format!("{}\n", crate::report::legible::line(name))).collect::<String>());
+        let names = if what == Some("groups") {
+            session.groups()
+        } else {
+            session.selected(&self.at.pattern)?
+        };
+        print(
+            &names
+                .iter()
+                .map(|name| format!("{}\n", crate::report::legible::line(name)))
+                .collect::<String>(),
+        );
         Ok(())
     }
 }

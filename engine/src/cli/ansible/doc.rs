@@ -26,7 +26,8 @@ use std::path::{Path, PathBuf};
 #[derive(Debug, Parser)]
 #[command(name = "ansible-doc", version = super::VERSION, max_term_width = 100)]
 pub(crate) struct DocProgram {
-    /// Modules, plugins or roles to show; with `--list`, namespaces, collections or search terms to filter by
+    /// Modules, plugins or roles to show; with `--list`, namespaces, collections or search terms to
+    /// filter by
     #[arg(value_name = "NAME")]
     names: Vec<String>,
     /// Type of item to show or list
@@ -59,7 +60,8 @@ pub(crate) struct DocProgram {
     /// Additional directories to search for modules, separated by colons (repeatable)
     #[arg(short = 'M', long = "module-path", value_name = "DIRS")]
     module_path: Vec<String>,
-    /// Directory to treat as the playbook directory [default: the `playbook_dir` setting, or the current directory]
+    /// Directory to treat as the playbook directory [default: the `playbook_dir` setting, or the
+    /// current directory]
     #[arg(long, value_name = "DIR")]
     playbook_dir: Option<PathBuf>,
     /// Accepted for compatibility with Ansible; has no effect
@@ -95,37 +97,47 @@ impl DocProgram {
         let mut found = Map::new();
         for name in &self.names {
             match catalog.find(&self.kind, name) {
-                Some(entry) => _ = found.insert(name.clone(), catalog.documentation(&self.kind, &entry)),
+                Some(entry) => {
+                    _ = found.insert(name.clone(), catalog.documentation(&self.kind, &entry))
+                }
                 None => tell(&format!("[WARNING]: {} was not found\n", line(name))),
             }
         }
         if self.json {
             print(&familiar_json(&Json::Object(found)));
         } else if self.snippet {
-            found.iter().for_each(|(name, documented)| print(&snippet::of(&self.kind, name, documented)));
+            found
+                .iter()
+                .for_each(|(name, documented)| print(&snippet::of(&self.kind, name, documented)));
         } else {
             found.values().for_each(|documented| print(&page::of(&self.kind, documented)));
         }
         Ok(EXIT_DONE)
     }
 
-    /// Prints the plugins of the chosen type with their summaries or files, filtered by the given namespaces, collections and search words.
+    /// Prints the plugins of the chosen type with their summaries or files, filtered by the given
+    /// namespaces, collections and search words.
     fn print_list(&self, catalog: &Catalog) {
         let mut all = catalog.all(&self.kind);
         let is_place = |word: &String| all.keys().any(|name| catalog::is_within(name, word));
-        let (places, words): (Vec<&String>, Vec<&String>) = self.names.iter().partition(|word| is_place(word));
-        all.retain(|name, _| places.is_empty() || places.iter().any(|place| catalog::is_within(name, place)));
+        let (places, words): (Vec<&String>, Vec<&String>) =
+            self.names.iter().partition(|word| is_place(word));
+        all.retain(|name, _| {
+            places.is_empty() || places.iter().any(|place| catalog::is_within(name, place))
+        });
         let mut told: Vec<(String, String)> = all
             .into_iter()
             .filter_map(|(name, entry)| {
-                let text = if self.files { entry.file() } else { catalog.summary(&self.kind, &entry)? };
+                let text =
+                    if self.files { entry.file() } else { catalog.summary(&self.kind, &entry)? };
                 Some((name, text))
             })
             .collect();
         let holds = |text: &str, word: &str| text.to_lowercase().contains(&word.to_lowercase());
         told.retain(|(name, text)| words.iter().all(|word| holds(name, word) || holds(text, word)));
         if self.json {
-            let all: Map<String, Json> = told.into_iter().map(|(name, text)| (name, text.into())).collect();
+            let all: Map<String, Json> =
+                told.into_iter().map(|(name, text)| (name, text.into())).collect();
             return print(&familiar_json(&Json::Object(all)));
         }
         let width = told.iter().map(|(name, _)| name.chars().count()).max().unwrap_or_default();
@@ -151,7 +163,10 @@ impl DocProgram {
             // A role without argument specs has no documentation and is treated as missing.
             match roles.documentation(name, self.entry_point.as_deref()) {
                 Some(documented) => _ = found.insert(name.clone(), documented),
-                None => tell(&format!("[WARNING]: the role {} is not there, or specifies no arguments\n", line(name))),
+                None => tell(&format!(
+                    "[WARNING]: the role {} is not there, or specifies no arguments\n",
+                    line(name)
+                )),
             }
         }
         if self.json {
@@ -162,14 +177,18 @@ impl DocProgram {
         EXIT_DONE
     }
 
-    /// Prints the documentation of all plugins by type as JSON, for `--metadata-dump`, and returns the exit code.
+    /// Prints the documentation of all plugins by type as JSON, for `--metadata-dump`, and returns
+    /// the exit code.
     fn dump(&self, catalog: &Catalog) -> u8 {
         let mut all = Map::new();
         for kind in KINDS.iter().filter(|kind| !matches!(**kind, "role" | "keyword")) {
             let entries = catalog.all(kind).into_iter();
-            let wanted =
-                entries.filter(|(name, _)| self.names.is_empty() || self.names.iter().any(|place| catalog::is_within(name, place)));
-            let of_kind: Map<String, Json> = wanted.map(|(name, entry)| (name, catalog.documentation(kind, &entry))).collect();
+            let wanted = entries.filter(|(name, _)| {
+                self.names.is_empty()
+                    || self.names.iter().any(|place| catalog::is_within(name, place))
+            });
+            let of_kind: Map<String, Json> =
+                wanted.map(|(name, entry)| (name, catalog.documentation(kind, &entry))).collect();
             all.insert((*kind).to_owned(), Json::Object(of_kind));
         }
         print(&familiar_json(&json!({ "all": all })));
@@ -195,7 +214,9 @@ fn paragraphs(value: &Json) -> Vec<String> {
     let text = |value: &Json| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     match value {
         Json::Null => Vec::new(),
-        Json::Array(items) => items.iter().map(|item| lines(&markup::plain(&text(item))).into_owned()).collect(),
+        Json::Array(items) => {
+            items.iter().map(|item| lines(&markup::plain(&text(item))).into_owned()).collect()
+        }
         one => vec![lines(&markup::plain(&text(one))).into_owned()],
     }
 }

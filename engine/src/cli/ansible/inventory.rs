@@ -43,10 +43,12 @@ pub(crate) struct Listing {
     /// Write to this file instead of stdout
     #[arg(long = "output", value_name = "FILE")]
     output: Option<PathBuf>,
-    /// Extra variables for inventory plugins: `name=value` pairs, inline YAML or JSON, or `@FILE` (repeatable)
+    /// Extra variables for inventory plugins: `name=value` pairs, inline YAML or JSON, or `@FILE`
+    /// (repeatable)
     #[arg(short = 'e', long = "extra-vars", value_name = "VARS")]
     extra_vars: Vec<String>,
-    /// Directory to treat as the playbook directory [default: the `playbook_dir` setting, or the current directory]
+    /// Directory to treat as the playbook directory [default: the `playbook_dir` setting, or the
+    /// current directory]
     #[arg(long, value_name = "DIR")]
     playbook_dir: Option<PathBuf>,
     /// Accepted for compatibility with Ansible; has no effect
@@ -59,16 +61,22 @@ pub(crate) struct Listing {
 
 impl Listing {
     pub(crate) fn run(&self) -> Result<u8, Vec<Diagnostic>> {
-        let actions = [self.list, self.host.is_some(), self.graph].into_iter().filter(|a| *a).count();
+        let actions =
+            [self.list, self.host.is_some(), self.graph].into_iter().filter(|a| *a).count();
         if actions != 1 {
             let text = match actions {
-                0 => "No action selected, at least one of --host, --graph or --list needs to be specified.",
-                _ => "Conflicting options used, only one of --host, --graph or --list can be used at the same time.",
+                0 => {
+                    "No action selected, at least one of --host, --graph or --list needs to be specified."
+                }
+                _ => {
+                    "Conflicting options used, only one of --host, --graph or --list can be used at the same time."
+                }
             };
             return Ok(report_option_error(text));
         }
         let options = InventoryOptions { lenient: true, ..self.hosts.clone() };
-        let inventory = inventory_with(&options, &self.extra_vars)?.beside_dir(&base_folder(self.playbook_dir.as_deref()))?;
+        let inventory = inventory_with(&options, &self.extra_vars)?
+            .beside_dir(&base_folder(self.playbook_dir.as_deref()))?;
         inventory.warnings.iter().for_each(|warning| tell(&format!("[WARNING]: {warning}\n")));
         let hosts = match self.hosts.limit.as_deref().filter(|limit| !limit.is_empty()) {
             Some(limit) => Some(inventory.select(limit)?.into_iter().collect::<HashSet<String>>()),
@@ -78,20 +86,30 @@ impl Listing {
             Some(host) => inventory.require_variables([host])?,
             None if self.graph && !self.vars => {}
             None if self.graph || self.export => inventory.require_all_variables()?,
-            None => inventory
-                .require_variables(inventory.hosts.keys().filter(|host| hosts.as_ref().is_none_or(|shown| shown.contains(*host))))?,
+            None => inventory.require_variables(
+                inventory
+                    .hosts
+                    .keys()
+                    .filter(|host| hosts.as_ref().is_none_or(|shown| shown.contains(*host))),
+            )?,
         }
         let view = View { hosts, export: self.export };
         let text = match &self.host {
             Some(host) => match self.host_variables(&inventory, host)? {
                 Some(text) => text,
-                None => return Ok(report_option_error("You must pass a single valid host to --host parameter")),
+                None => {
+                    return Ok(report_option_error(
+                        "You must pass a single valid host to --host parameter",
+                    ));
+                }
             },
             None if self.graph => {
                 let group = self.group.as_deref().unwrap_or("all");
                 let tree = inventory.to_graph(group, self.vars, &view);
                 if tree.is_empty() {
-                    return Ok(report_option_error("Pattern must be valid group name when using --graph"));
+                    return Ok(report_option_error(
+                        "Pattern must be valid group name when using --graph",
+                    ));
                 }
                 tree
             }
@@ -105,7 +123,13 @@ impl Listing {
         match &self.output {
             Some(path) => {
                 language::files::write::shared(path, text.as_bytes()).map_err(|e| {
-                    vec![Diagnostic::input(format!("Unable to write to destination file ({})", path.display())).note(e.to_string())]
+                    vec![
+                        Diagnostic::input(format!(
+                            "Unable to write to destination file ({})",
+                            path.display()
+                        ))
+                        .note(e.to_string()),
+                    ]
                 })?;
             }
             None if self.yaml => print_yaml(&text),
@@ -116,14 +140,26 @@ impl Listing {
 
     /// Returns a host's variables as JSON or YAML. Warns and returns `None` if the host is neither
     /// in the inventory nor localhost.
-    fn host_variables(&self, inventory: &Inventory, host: &str) -> Result<Option<String>, Vec<Diagnostic>> {
+    fn host_variables(
+        &self,
+        inventory: &Inventory,
+        host: &str,
+    ) -> Result<Option<String>, Vec<Diagnostic>> {
         if !inventory.hosts.contains_key(host) && !LOCAL_NAMES.contains(&host) {
             tell(&format!("[WARNING]: Could not match supplied host pattern, ignoring: {host}\n"));
             return Ok(None);
         }
         let variables = inventory.raw_variables(host, None);
-        let variables = if variables.truthy() { variables } else { Value::from(protocol::value::Map::default()) };
-        Ok(Some(if self.yaml { language::template::to_yaml(&variables) } else { pretty(&variables.to_json()) }))
+        let variables = if variables.truthy() {
+            variables
+        } else {
+            Value::from(protocol::value::Map::default())
+        };
+        Ok(Some(if self.yaml {
+            language::template::to_yaml(&variables)
+        } else {
+            pretty(&variables.to_json())
+        }))
     }
 }
 

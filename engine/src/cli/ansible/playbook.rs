@@ -59,7 +59,8 @@ const FAILED: u8 = 2;
 const UNREACHABLE: u8 = 4;
 const PARSE: u8 = 4;
 const ERROR: u8 = 1;
-/// Parses the command line as `ansible-playbook` does, runs it, and returns that program's exit code.
+/// Parses the command line as `ansible-playbook` does, runs it, and returns that program's exit
+/// code.
 pub(crate) fn main() -> ExitCode {
     match Options::try_parse() {
         Ok(options) => ExitCode::from(options.start()),
@@ -104,7 +105,8 @@ impl Options {
             session.select_all_tags_by_default();
         }
         let config = Config::read();
-        let keeps_ledger = self.changes() && config.flag("ENGINE_KEEP_LEDGER", "engine", "keep_ledger") == Some(true);
+        let keeps_ledger = self.changes()
+            && config.flag("ENGINE_KEEP_LEDGER", "engine", "keep_ledger") == Some(true);
         session.familiar(keeps_ledger);
         if self.step {
             session.confirm_steps();
@@ -118,13 +120,16 @@ impl Options {
         let layout = result_layout(&config)?;
         let lists = self.list_hosts || self.list_tasks || self.list_tags || self.syntax_check;
         let events = if lists { None } else { callbacks::events(&config, &self.about(&config)) };
-        let familiar =
-            AnsibleOutput::new(self.style(&config), console(&config), paint(&config)).with_result_layout(layout).with_events(events);
-        let output = config.text("ANSIBLE_STDOUT_CALLBACK", "defaults", "stdout_callback").filter(|name| callbacks::is_own_output(name));
+        let familiar = AnsibleOutput::new(self.style(&config), console(&config), paint(&config))
+            .with_result_layout(layout)
+            .with_events(events);
+        let output = config
+            .text("ANSIBLE_STDOUT_CALLBACK", "defaults", "stdout_callback")
+            .filter(|name| callbacks::is_own_output(name));
         let familiar = Arc::new(match output.as_deref().map(crate::playbook::short_name) {
-            Some(name @ ("minimal" | "oneline")) => {
-                familiar.with_results_alone(Minimal::new(name == "oneline", self.diff).with_diff_context(config.diff_context()))
-            }
+            Some(name @ ("minimal" | "oneline")) => familiar.with_results_alone(
+                Minimal::new(name == "oneline", self.diff).with_diff_context(config.diff_context()),
+            ),
             _ => familiar,
         });
         let run = session.run(!self.check, Arc::new(Observers(vec![familiar.clone()])))?;
@@ -133,13 +138,21 @@ impl Options {
         }
         if self.connection.verbose > 1 {
             for path in &session.playbooks {
-                print(&format!("\nPLAYBOOK: {}\n{} plays in {}\n", path.display(), run.flatten(path, &[], 0)?.len(), path.display()));
+                print(&format!(
+                    "\nPLAYBOOK: {}\n{} plays in {}\n",
+                    path.display(),
+                    run.flatten(path, &[], 0)?.len(),
+                    path.display()
+                ));
             }
         }
         familiar.know_patterns(|| {
-            let used =
-                session.playbooks.iter().filter_map(|path| Some(run.flatten(path, &[], 0).ok()?.into_iter().zip(run.listings(path).ok()?)));
-            used.flatten().map(|(used, listing)| (listing.name, pattern(&used.play.hosts))).collect()
+            let used = session.playbooks.iter().filter_map(|path| {
+                Some(run.flatten(path, &[], 0).ok()?.into_iter().zip(run.listings(path).ok()?))
+            });
+            used.flatten()
+                .map(|(used, listing)| (listing.name, pattern(&used.play.hosts)))
+                .collect()
         });
         run.claim_hosts();
         let done = runtime()?.block_on(async {
@@ -151,7 +164,8 @@ impl Options {
             run.remotes.close().await;
             done
         });
-        let counts: Vec<_> = run.progress.counts().into_iter().map(|(host, counts, _)| (host, counts)).collect();
+        let counts: Vec<_> =
+            run.progress.counts().into_iter().map(|(host, counts, _)| (host, counts)).collect();
         if done.is_ok() || !counts.is_empty() {
             familiar.recap_with(&counts, &crate::vars::lock(&run.stats));
             if session.shows_statistics {
@@ -161,7 +175,9 @@ impl Options {
         }
         done?;
         // As in Ansible, an unmatched `--start-at-task` does not fail the run.
-        run.unmatched_start().iter().for_each(|error| tell(&Paint::stderr().red(&complaint(error))));
+        run.unmatched_start()
+            .iter()
+            .for_each(|error| tell(&Paint::stderr().red(&complaint(error))));
         self.write_retry_file(&config, &run);
         Ok(code(&run))
     }
@@ -174,31 +190,57 @@ impl Options {
             "forks": self.connection.forks, "become": self.connection.becomes, "remote_user": self.connection.user,
         });
         let playbook = self.playbook.playbooks.first().cloned().unwrap_or_default();
-        About { playbook, verbosity: self.connection.verbose, colour: paint(config).colour, arguments, output: true }
+        About {
+            playbook,
+            verbosity: self.connection.verbose,
+            colour: paint(config).colour,
+            arguments,
+            output: true,
+        }
     }
 
     /// Writes the failed hosts to a retry file for `--limit @FILE`, if retry files are enabled.
     fn write_retry_file(&self, config: &Config, run: &Run) {
         let counts = run.progress.counts();
-        let failed: Vec<&str> = counts.iter().filter(|(_, c, _)| c.failed + c.unreachable > 0).map(|(host, ..)| host.as_str()).collect();
-        let Some(playbook) = self.playbook.playbooks.first().filter(|_| !failed.is_empty()) else { return };
-        if config.flag("ANSIBLE_RETRY_FILES_ENABLED", "defaults", "retry_files_enabled") != Some(true) {
+        let failed: Vec<&str> = counts
+            .iter()
+            .filter(|(_, c, _)| c.failed + c.unreachable > 0)
+            .map(|(host, ..)| host.as_str())
+            .collect();
+        let Some(playbook) = self.playbook.playbooks.first().filter(|_| !failed.is_empty()) else {
+            return;
+        };
+        if config.flag("ANSIBLE_RETRY_FILES_ENABLED", "defaults", "retry_files_enabled")
+            != Some(true)
+        {
             return;
         }
-        let beside = std::path::absolute(playbook).unwrap_or_else(|_| playbook.clone()).with_extension("retry");
-        let folder = config.paths("ANSIBLE_RETRY_FILES_SAVE_PATH", "defaults", "retry_files_save_path").into_iter().next();
-        let path = folder.and_then(|folder| Some(folder.join(beside.file_name()?))).unwrap_or(beside);
+        let beside = std::path::absolute(playbook)
+            .unwrap_or_else(|_| playbook.clone())
+            .with_extension("retry");
+        let folder = config
+            .paths("ANSIBLE_RETRY_FILES_SAVE_PATH", "defaults", "retry_files_save_path")
+            .into_iter()
+            .next();
+        let path =
+            folder.and_then(|folder| Some(folder.join(beside.file_name()?))).unwrap_or(beside);
         let created = path.parent().map_or(Ok(()), std::fs::create_dir_all);
-        match created.and_then(|()| language::files::write::shared(&path, format!("{}\n", failed.join("\n")).as_bytes())) {
+        match created.and_then(|()| {
+            language::files::write::shared(&path, format!("{}\n", failed.join("\n")).as_bytes())
+        }) {
             Ok(()) => print(&format!("\tto retry, use: --limit @{}\n", path.display())),
-            Err(error) => tell(&format!("[WARNING]: Could not create retry file '{}'. {error}\n", path.display())),
+            Err(error) => tell(&format!(
+                "[WARNING]: Could not create retry file '{}'. {error}\n",
+                path.display()
+            )),
         }
     }
 
     /// Reads the output style from the configuration.
     fn style(&self, config: &Config) -> Style {
         let flag = |variable: &str, key: &str| config.flag(variable, "defaults", key);
-        let format = config.text("ANSIBLE_CALLBACK_RESULT_FORMAT", "defaults", "callback_result_format");
+        let format =
+            config.text("ANSIBLE_CALLBACK_RESULT_FORMAT", "defaults", "callback_result_format");
         // The legacy `yaml` stdout callback is equivalent to this option.
         let plugin = config.text("ANSIBLE_STDOUT_CALLBACK", "defaults", "stdout_callback");
         Style {
@@ -206,18 +248,23 @@ impl Options {
             checks: self.check,
             skipped: flag("ANSIBLE_DISPLAY_SKIPPED_HOSTS", "display_skipped_hosts") != Some(false),
             ok: flag("ANSIBLE_DISPLAY_OK_HOSTS", "display_ok_hosts") != Some(false),
-            failures_apart: flag("ANSIBLE_DISPLAY_FAILED_STDERR", "display_failed_stderr") == Some(true),
+            failures_apart: flag("ANSIBLE_DISPLAY_FAILED_STDERR", "display_failed_stderr")
+                == Some(true),
             markers: flag("ANSIBLE_CHECK_MODE_MARKERS", "check_mode_markers") == Some(true),
-            paths: flag("ANSIBLE_SHOW_TASK_PATH_ON_FAILURE", "show_task_path_on_failure") == Some(true),
+            paths: flag("ANSIBLE_SHOW_TASK_PATH_ON_FAILURE", "show_task_path_on_failure")
+                == Some(true),
             starts: flag("ANSIBLE_SHOW_PER_HOST_START", "show_per_host_start") == Some(true),
-            included: flag("ANSIBLE_DISPLAY_INCLUDED_HOSTS", "display_included_hosts") != Some(false),
-            arguments: flag("ANSIBLE_DISPLAY_ARGS_TO_STDOUT", "display_args_to_stdout") == Some(true),
+            included: flag("ANSIBLE_DISPLAY_INCLUDED_HOSTS", "display_included_hosts")
+                != Some(false),
+            arguments: flag("ANSIBLE_DISPLAY_ARGS_TO_STDOUT", "display_args_to_stdout")
+                == Some(true),
             yaml: format.or(plugin).is_some_and(|name| name.rsplit('.').next() == Some("yaml")),
             pretty: flag("ANSIBLE_CALLBACK_FORMAT_PRETTY", "callback_format_pretty"),
         }
     }
 
-    /// Prints each playbook's plays for `--list-hosts`, `--list-tasks` and `--list-tags`. For `--syntax-check` it only compiles them.
+    /// Prints each playbook's plays for `--list-hosts`, `--list-tasks` and `--list-tags`. For
+    /// `--syntax-check` it only compiles them.
     fn list(&self, run: &Arc<Run>, session: &Session) -> Result<u8, Vec<Diagnostic>> {
         for path in &session.playbooks {
             print(&format!("\nplaybook: {}\n", path.display()));
@@ -239,14 +286,20 @@ impl Options {
             format!("TAGS: [{}]", tags.join(", "))
         };
         let pattern = used.play.hosts.raw().to_string();
-        print(&format!("\n  play #{number} ({pattern}): {}\t{}\n", listing.name, tags(&listing.tags)));
+        print(&format!(
+            "\n  play #{number} ({pattern}): {}\t{}\n",
+            listing.name,
+            tags(&listing.tags)
+        ));
         if self.list_hosts {
             print(&format!("    pattern: ['{pattern}']\n    hosts ({}):\n", listing.hosts.len()));
             listing.hosts.iter().for_each(|h| print(&format!("      {h}\n")));
         }
         if self.list_tasks {
             print("    tasks:\n");
-            listing.tasks.iter().for_each(|(name, task_tags)| print(&format!("      {name}\t{}\n", tags(task_tags))));
+            listing.tasks.iter().for_each(|(name, task_tags)| {
+                print(&format!("      {name}\t{}\n", tags(task_tags)))
+            });
         }
         if self.list_tags {
             let mut all: Vec<String> = listing.tasks.iter().flat_map(|(_, t)| t.clone()).collect();
@@ -257,25 +310,36 @@ impl Options {
     }
 }
 
-/// Returns true for a missing playbook, role, file or handler, which Ansible does not treat as a parser error.
+/// Returns true for a missing playbook, role, file or handler, which Ansible does not treat as a
+/// parser error.
 ///
-/// The released `Kind` enum cannot get another variant. This therefore uses Ansible's wording of the error, which never changes because
-/// playbooks match on it.
+/// The released `Kind` enum cannot get another variant. This therefore uses Ansible's wording of
+/// the error, which never changes because playbooks match on it.
 fn is_missing(error: &Diagnostic) -> bool {
-    let phrases = ["was not found in", "Could not find or access", "could not be found", "does not appear to be a file"];
+    let phrases = [
+        "was not found in",
+        "Could not find or access",
+        "could not be found",
+        "does not appear to be a file",
+    ];
     error.said.as_ref().is_some_and(|message| phrases.iter().any(|phrase| message.contains(phrase)))
 }
 
 /// Returns a play's `hosts` as one unrendered pattern; a list is joined with commas.
 fn pattern(hosts: &language::yaml::Node) -> String {
-    let several = hosts.as_list().map(|all| all.iter().map(|one| one.raw().to_string()).collect::<Vec<_>>().join(","));
+    let several = hosts
+        .as_list()
+        .map(|all| all.iter().map(|one| one.raw().to_string()).collect::<Vec<_>>().join(","));
     several.unwrap_or_else(|| hosts.raw().to_string())
 }
 
 /// Returns the console, logging to the configured `log_path` if there is one.
 fn console(config: &Config) -> Console {
-    let Some(path) = config.text("ANSIBLE_LOG_PATH", "defaults", "log_path") else { return Console::default() };
-    let path = if std::env::var("ANSIBLE_LOG_PATH").is_ok() { path.into() } else { config.path(&path) };
+    let Some(path) = config.text("ANSIBLE_LOG_PATH", "defaults", "log_path") else {
+        return Console::default();
+    };
+    let path =
+        if std::env::var("ANSIBLE_LOG_PATH").is_ok() { path.into() } else { config.path(&path) };
     Console::logging(&path).unwrap_or_else(|error| {
         tell(&format!("[WARNING]: log file at '{}' is not writeable and we cannot create it, aborting: {error}\n", path.display()));
         Console::default()
@@ -305,17 +369,35 @@ pub(crate) fn code(run: &Run) -> u8 {
 
 /// Reads the result layout from the configuration.
 fn result_layout(config: &Config) -> Result<ResultLayout, Vec<Diagnostic>> {
-    let wrong = |key: &str, value: &str, wanted: &str| vec![Diagnostic::input(format!("`{key}` is `{value}`: {wanted}"))];
-    let indentation = match config.text("ANSIBLE_CALLBACK_RESULT_INDENTATION", "defaults", "callback_result_indentation") {
-        Some(text) => text.parse::<u8>().map_err(|_| wrong("callback_result_indentation", &text, "a whole number up to 255 is needed"))?,
+    let wrong = |key: &str, value: &str, wanted: &str| {
+        vec![Diagnostic::input(format!("`{key}` is `{value}`: {wanted}"))]
+    };
+    let indentation = match config.text(
+        "ANSIBLE_CALLBACK_RESULT_INDENTATION",
+        "defaults",
+        "callback_result_indentation",
+    ) {
+        Some(text) => text.parse::<u8>().map_err(|_| {
+            wrong("callback_result_indentation", &text, "a whole number up to 255 is needed")
+        })?,
         None => 4,
     };
-    let width = config.text("ANSIBLE_CALLBACK_YAML_LINE_WIDTH", "defaults", "callback_result_yaml_line_width");
+    let width = config.text(
+        "ANSIBLE_CALLBACK_YAML_LINE_WIDTH",
+        "defaults",
+        "callback_result_yaml_line_width",
+    );
     let width = match width.as_deref() {
         None | Some("default") => Some(80),
         Some("no-break") => None,
         Some("terminal-width") => Some(crate::report::ansible::columns()),
-        Some(other) => return Err(wrong("callback_result_yaml_line_width", other, "`default`, `no-break` or `terminal-width` is needed")),
+        Some(other) => {
+            return Err(wrong(
+                "callback_result_yaml_line_width",
+                other,
+                "`default`, `no-break` or `terminal-width` is needed",
+            ));
+        }
     };
     Ok(ResultLayout::new(indentation.into(), width).with_diff_context(config.diff_context()))
 }

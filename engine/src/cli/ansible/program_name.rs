@@ -22,8 +22,8 @@ struct VaultProgram {
 
 /// Manage roles and collections, with the options of `ansible-galaxy`.
 ///
-/// Subcommands used without `role` or `collection` apply to roles, except that `install -r FILE` installs both the roles and the
-/// collections in the file.
+/// Subcommands used without `role` or `collection` apply to roles, except that `install -r FILE`
+/// installs both the roles and the collections in the file.
 #[derive(Debug, Parser)]
 #[command(name = "ansible-galaxy", version = VERSION, max_term_width = 100)]
 struct GalaxyProgram {
@@ -34,8 +34,8 @@ struct GalaxyProgram {
     verbose: u8,
 }
 
-/// Runs as the Ansible program that `argv[0]` names, and returns its exit code. Returns `None` under any other name, or when started as the
-/// agent.
+/// Runs as the Ansible program that `argv[0]` names, and returns its exit code. Returns `None`
+/// under any other name, or when started as the agent.
 pub(crate) fn main() -> Option<ExitCode> {
     let mut words = std::env::args_os();
     let name = words.next().map(PathBuf::from)?;
@@ -57,14 +57,18 @@ pub(crate) fn main() -> Option<ExitCode> {
     })
 }
 
-/// Parses the command line and calls `run` with it. Prints errors as Ansible does, and returns the exit code.
+/// Parses the command line and calls `run` with it. Prints errors as Ansible does, and returns the
+/// exit code.
 fn parse_and_run<T: Parser>(run: impl FnOnce(T) -> Result<u8, Vec<Diagnostic>>) -> ExitCode {
     run_parsed(T::try_parse(), run)
 }
 
 /// Calls `run` with already parsed options, or prints clap's help or error. Prints errors as
 /// Ansible does, and returns the exit code.
-fn run_parsed<T>(options: Result<T, clap::Error>, run: impl FnOnce(T) -> Result<u8, Vec<Diagnostic>>) -> ExitCode {
+fn run_parsed<T>(
+    options: Result<T, clap::Error>,
+    run: impl FnOnce(T) -> Result<u8, Vec<Diagnostic>>,
+) -> ExitCode {
     let options = match options {
         Ok(options) => options,
         Err(error) => return crate::cli::exit::explained(&error, USAGE),
@@ -78,12 +82,17 @@ fn run_parsed<T>(options: Result<T, clap::Error>, run: impl FnOnce(T) -> Result<
         Ok(code) => ExitCode::from(code),
         Err(errors) => {
             errors.iter().for_each(|error| tell(&format!("[ERROR]: {}\n", told(error))));
-            ExitCode::from(if errors.iter().any(|error| error.kind == Kind::Usage) { OPTIONS } else { EXIT_INPUT })
+            ExitCode::from(if errors.iter().any(|error| error.kind == Kind::Usage) {
+                OPTIONS
+            } else {
+                EXIT_INPUT
+            })
         }
     }
 }
 
-/// Formats an error as plain text in Ansible's wording, with its location, notes and hints but no source excerpt.
+/// Formats an error as plain text in Ansible's wording, with its location, notes and hints but no
+/// source excerpt.
 pub(super) fn told(error: &Diagnostic) -> String {
     let mut text = error.said.clone().unwrap_or_else(|| error.summary.clone());
     if let Some(place) = &error.place {

@@ -11,10 +11,11 @@ use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
 use serde_json::{Map, Value as Json, json};
 use std::path::{Path, PathBuf};
 
-/// Check out a repository and run its playbooks on this machine, with the options and exit codes of `ansible-pull`.
+/// Check out a repository and run its playbooks on this machine, with the options and exit codes of
+/// `ansible-pull`.
 ///
-/// Playbook paths are relative to the checkout. If no playbook is given, the command runs `HOSTNAME.yml` (trying the fully qualified name,
-/// then the short name) or else `local.yml`.
+/// Playbook paths are relative to the checkout. If no playbook is given, the command runs
+/// `HOSTNAME.yml` (trying the fully qualified name, then the short name) or else `local.yml`.
 #[derive(Debug, Parser)]
 #[command(name = "ansible-pull", version = super::VERSION, max_term_width = 100)]
 pub(crate) struct PullProgram {
@@ -42,7 +43,8 @@ pub(crate) struct PullProgram {
     /// Wait a random time of up to this many seconds before starting
     #[arg(short = 's', long, value_name = "SECONDS")]
     sleep: Option<u64>,
-    /// Run the playbooks even if the checkout fails (dangerous: they also run if `--verify-commit` rejects the commit)
+    /// Run the playbooks even if the checkout fails (dangerous: they also run if `--verify-commit`
+    /// rejects the commit)
     #[arg(short = 'f', long)]
     force: bool,
     /// Fetch the full history instead of only the latest commit (git only)
@@ -98,7 +100,10 @@ impl PullProgram {
             return usage("no folder for the checkout: name one with `--directory`");
         };
         let folder = std::path::absolute(&folder).unwrap_or(folder);
-        print(&format!("Starting Ansible Pull at {}\n", language::template::local_time("%Y-%m-%d %H:%M:%S")));
+        print(&format!(
+            "Starting Ansible Pull at {}\n",
+            language::template::local_time("%Y-%m-%d %H:%M:%S")
+        ));
         if let Some(most) = self.sleep.filter(|most| *most > 0) {
             let seconds = random() % (most + 1);
             print(&format!("Sleeping for {seconds} seconds...\n"));
@@ -124,8 +129,12 @@ impl PullProgram {
             return Ok(code);
         }
         if code != 0 {
-            tell("[WARNING]: Unable to update repository. Continuing with (forced) run of playbook.\n");
-        } else if self.only_if_changed && !run.progress.counts().iter().any(|(_, counts, _)| counts.changed > 0) {
+            tell(
+                "[WARNING]: Unable to update repository. Continuing with (forced) run of playbook.\n",
+            );
+        } else if self.only_if_changed
+            && !run.progress.counts().iter().any(|(_, counts, _)| counts.changed > 0)
+        {
             print("Repository has not changed, quitting.\n");
             return Ok(EXIT_DONE);
         }
@@ -134,19 +143,33 @@ impl PullProgram {
 
     /// Returns the arguments for the version control module that checks `url` out into `folder`.
     fn arguments(&self, url: &str, folder: &Path) -> Json {
-        let mut all = Map::from_iter([("repo".to_owned(), json!(url)), ("dest".to_owned(), json!(folder))]);
+        let mut all =
+            Map::from_iter([("repo".to_owned(), json!(url)), ("dest".to_owned(), json!(folder))]);
         let mut say = |name: &str, value: Json| _ = all.insert(name.to_owned(), value);
         let is_git = self.module_name == "git";
         if let Some(version) = &self.checkout {
-            say(if matches!(self.module_name.as_str(), "subversion" | "hg") { "revision" } else { "version" }, json!(version));
+            say(
+                if matches!(self.module_name.as_str(), "subversion" | "hg") {
+                    "revision"
+                } else {
+                    "version"
+                },
+                json!(version),
+            );
         }
         if self.clean {
             say("force", true.into());
         }
         if is_git {
-            let flags =
-                [("accept_hostkey", self.accept_host_key), ("verify_commit", self.verify_commit), ("track_submodules", self.track_subs)];
-            flags.into_iter().filter(|(_, is_set)| *is_set).for_each(|(name, _)| say(name, true.into()));
+            let flags = [
+                ("accept_hostkey", self.accept_host_key),
+                ("verify_commit", self.verify_commit),
+                ("track_submodules", self.track_subs),
+            ];
+            flags
+                .into_iter()
+                .filter(|(_, is_set)| *is_set)
+                .for_each(|(name, _)| say(name, true.into()));
             if let Some(key) = &self.connection.private_key {
                 say("key_file", json!(key));
             }
@@ -167,10 +190,22 @@ impl PullProgram {
         };
         let inventory = self.hosts.inventory.iter().map(absolute).collect();
         // Change directory so that the checkout's `ansible.cfg` applies.
-        std::env::set_current_dir(folder).map_err(|error| vec![*language::files::unreadable(folder, &error)])?;
-        let here = || ["localhost"].into_iter().chain(names.iter().map(String::as_str)).chain(["127.0.0.1"]).collect::<Vec<_>>().join(",");
+        std::env::set_current_dir(folder)
+            .map_err(|error| vec![*language::files::unreadable(folder, &error)])?;
+        let here = || {
+            ["localhost"]
+                .into_iter()
+                .chain(names.iter().map(String::as_str))
+                .chain(["127.0.0.1"])
+                .collect::<Vec<_>>()
+                .join(",")
+        };
         let run = playbook::Options {
-            hosts: InventoryOptions { inventory, limit: Some(self.hosts.limit.clone().unwrap_or_else(here)), ..self.hosts },
+            hosts: InventoryOptions {
+                inventory,
+                limit: Some(self.hosts.limit.clone().unwrap_or_else(here)),
+                ..self.hosts
+            },
             playbook: PlaybookOptions { playbooks, ..self.playbook },
             connection: ConnectionOptions {
                 connection: self.connection.connection.clone().or_else(|| Some("local".into())),
@@ -188,34 +223,53 @@ impl PullProgram {
         let code = run.start();
         if self.purge {
             // Leave the directory before deleting it.
-            let gone = std::env::set_current_dir("/").and_then(|()| std::fs::remove_dir_all(folder));
-            gone.unwrap_or_else(|error| tell(&format!("[WARNING]: cannot remove {}: {error}\n", folder.display())));
+            let gone =
+                std::env::set_current_dir("/").and_then(|()| std::fs::remove_dir_all(folder));
+            gone.unwrap_or_else(|error| {
+                tell(&format!("[WARNING]: cannot remove {}: {error}\n", folder.display()))
+            });
         }
         Ok(code)
     }
 }
 
-/// Returns the named playbooks in the checkout; if none are named, `HOSTNAME.yml` for one of `names`, or else `local.yml`.
-fn find_playbooks(named: &[PathBuf], folder: &Path, names: &[String]) -> Result<Vec<PathBuf>, Vec<Diagnostic>> {
+/// Returns the named playbooks in the checkout; if none are named, `HOSTNAME.yml` for one of
+/// `names`, or else `local.yml`.
+fn find_playbooks(
+    named: &[PathBuf],
+    folder: &Path,
+    names: &[String],
+) -> Result<Vec<PathBuf>, Vec<Diagnostic>> {
     let none = |missing: &[PathBuf]| {
         let error = Diagnostic::new(Kind::Usage, "Could not find a playbook to run.");
         vec![error.note(format!("looked for {}", language::files::listed(missing)))]
     };
     if named.is_empty() {
-        let usual: Vec<PathBuf> =
-            names.iter().map(String::as_str).chain(["local"]).map(|name| folder.join(format!("{name}.yml"))).collect();
+        let usual: Vec<PathBuf> = names
+            .iter()
+            .map(String::as_str)
+            .chain(["local"])
+            .map(|name| folder.join(format!("{name}.yml")))
+            .collect();
         let first = usual.iter().find(|path| path.is_file()).ok_or_else(|| none(&usual))?;
         return Ok(vec![first.clone()]);
     }
-    let (there, missing): (Vec<PathBuf>, Vec<PathBuf>) = named.iter().map(|path| folder.join(path)).partition(|path| path.is_file());
+    let (there, missing): (Vec<PathBuf>, Vec<PathBuf>) =
+        named.iter().map(|path| folder.join(path)).partition(|path| path.is_file());
     if missing.is_empty() { Ok(there) } else { Err(none(&missing)) }
 }
 
 /// Returns this machine's hostnames: fully qualified first, then without the domain.
 fn names() -> Vec<String> {
     let node = rustix::system::uname().nodename().to_string_lossy().into_owned();
-    let asked = std::process::Command::new("hostname").arg("-f").output().ok().filter(|output| output.status.success());
-    let whole = asked.map(|output| String::from_utf8_lossy(&output.stdout).trim().to_owned()).filter(|name| !name.is_empty());
+    let asked = std::process::Command::new("hostname")
+        .arg("-f")
+        .output()
+        .ok()
+        .filter(|output| output.status.success());
+    let whole = asked
+        .map(|output| String::from_utf8_lossy(&output.stdout).trim().to_owned())
+        .filter(|name| !name.is_empty());
     let whole = whole.unwrap_or_else(|| node.clone());
     let short = |name: &str| name.split('.').next().unwrap_or_default().to_owned();
     let mut names = vec![whole.clone(), node.clone(), short(&whole), short(&node)];
@@ -227,7 +281,8 @@ fn names() -> Vec<String> {
 
 fn random() -> u64 {
     let mut bytes = [0; 8];
-    let read = std::fs::File::open("/dev/urandom").and_then(|mut file| std::io::Read::read_exact(&mut file, &mut bytes));
+    let read = std::fs::File::open("/dev/urandom")
+        .and_then(|mut file| std::io::Read::read_exact(&mut file, &mut bytes));
     if read.is_ok() { u64::from_le_bytes(bytes) } else { std::process::id().into() }
 }
 
@@ -239,15 +294,32 @@ mod tests {
     fn options_become_arguments() {
         PullProgram::command().mut_arg("forks", |forks| forks.short(None::<char>)).debug_assert();
         let parsed = |words: &[&str]| {
-            let command = PullProgram::command().mut_arg("forks", |forks| forks.short(None::<char>));
-            PullProgram::from_arg_matches(&command.try_get_matches_from([&["ansible-pull"], words].concat()).expect("options"))
-                .expect("options")
+            let command =
+                PullProgram::command().mut_arg("forks", |forks| forks.short(None::<char>));
+            PullProgram::from_arg_matches(
+                &command
+                    .try_get_matches_from([&["ansible-pull"], words].concat())
+                    .expect("options"),
+            )
+            .expect("options")
         };
-        let git = parsed(&["-U", "https://a/b", "-C", "v1", "-f", "--verify-commit", "--full", "--clean"]);
+        let git = parsed(&[
+            "-U",
+            "https://a/b",
+            "-C",
+            "v1",
+            "-f",
+            "--verify-commit",
+            "--full",
+            "--clean",
+        ]);
         assert!(git.force && git.connection.forks.is_none());
         let arguments = json!({"repo": "https://a/b", "dest": "/d", "version": "v1", "verify_commit": true, "force": true});
         assert_eq!(git.arguments("https://a/b", Path::new("/d")), arguments);
         let other = parsed(&["-U", "x", "-C", "7", "-m", "subversion"]);
-        assert_eq!(other.arguments("x", Path::new("/d")), json!({"repo": "x", "dest": "/d", "revision": "7"}));
+        assert_eq!(
+            other.arguments("x", Path::new("/d")),
+            json!({"repo": "x", "dest": "/d", "revision": "7"})
+        );
     }
 }

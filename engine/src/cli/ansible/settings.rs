@@ -107,7 +107,9 @@ fn settings() -> Vec<Setting> {
         let (name, kind, places, variables, default) = (next(), next(), next(), next(), next());
         // Both paths are substituted inside JSON strings, so escape them.
         let quoted = |text: &str| json!(text).to_string().trim_matches('"').to_owned();
-        let default = default.replace("{home}", &quoted(&home)).replace("\"~/", &format!("\"{}/", quoted(&own)));
+        let default = default
+            .replace("{home}", &quoted(&home))
+            .replace("\"~/", &format!("\"{}/", quoted(&own)));
         Setting {
             name,
             kind,
@@ -123,12 +125,14 @@ fn settings() -> Vec<Setting> {
 const DEFAULT_ORIGIN: &str = "default";
 
 impl Setting {
-    /// Returns the origin of the setting's value (an environment variable, the configuration file or `default`), and the value.
+    /// Returns the origin of the setting's value (an environment variable, the configuration file
+    /// or `default`), and the value.
     fn value(&self, config: &Config) -> Result<(String, Value), Box<Diagnostic>> {
         if self.name == "CONFIG_FILE" {
-            return Ok(config
-                .file()
-                .map_or_else(|| (DEFAULT_ORIGIN.into(), Value::Null), |file| (String::new(), file.display().to_string().into())));
+            return Ok(config.file().map_or_else(
+                || (DEFAULT_ORIGIN.into(), Value::Null),
+                |file| (String::new(), file.display().to_string().into()),
+            ));
         }
         let set = |name: &&&str| std::env::var(**name).is_ok_and(|value| !value.is_empty());
         let here = std::env::current_dir().unwrap_or_default();
@@ -137,10 +141,13 @@ impl Setting {
             let value = self.typed(&std::env::var(name).unwrap_or_default(), &here, &origin)?;
             return Ok((origin, value));
         }
-        let Some(file) = config.file() else { return Ok((DEFAULT_ORIGIN.into(), self.default.clone())) };
+        let Some(file) = config.file() else {
+            return Ok((DEFAULT_ORIGIN.into(), self.default.clone()));
+        };
         match self.places.iter().find_map(|(section, key)| config.text("", section, key)) {
             Some(text) => {
-                let value = self.typed(&text, file.parent().unwrap_or(&here), &file.display().to_string())?;
+                let value =
+                    self.typed(&text, file.parent().unwrap_or(&here), &file.display().to_string())?;
                 Ok((file.display().to_string(), value))
             }
             None => Ok((DEFAULT_ORIGIN.into(), self.default.clone())),
@@ -152,7 +159,8 @@ impl Setting {
     fn typed(&self, text: &str, folder: &Path, origin: &str) -> Result<Value, Box<Diagnostic>> {
         let path = |text: &str| {
             let home = || std::env::var_os("HOME").map(PathBuf::from).unwrap_or_default();
-            let path = text.strip_prefix("~/").map_or_else(|| folder.join(text), |rest| home().join(rest));
+            let path =
+                text.strip_prefix("~/").map_or_else(|| folder.join(text), |rest| home().join(rest));
             Value::from(path.display().to_string())
         };
         let text = text.trim();
@@ -177,10 +185,16 @@ impl Setting {
         })
     }
 
-    /// Returns the setting's default, environment variables, INI keys and type, as `ansible-config list` shows them.
+    /// Returns the setting's default, environment variables, INI keys and type, as
+    /// `ansible-config list` shows them.
     fn described(&self) -> Json {
-        let places: Vec<Json> = self.places.iter().map(|(section, key)| json!({"section": section, "key": key})).collect();
-        let variables: Vec<Json> = self.variables.iter().map(|name| json!({"name": name})).collect();
+        let places: Vec<Json> = self
+            .places
+            .iter()
+            .map(|(section, key)| json!({"section": section, "key": key}))
+            .collect();
+        let variables: Vec<Json> =
+            self.variables.iter().map(|name| json!({"name": name})).collect();
         json!({"default": self.default.to_json(), "env": variables, "ini": places, "type": self.kind})
     }
 }
@@ -194,22 +208,33 @@ impl ConfigProgram {
         | Command::Validate { file }) = &self.command;
         let config = match &file.config {
             Some(path) if !path.is_file() => {
-                let what = format!("The provided configuration file is missing or not accessible: {}", path.display());
+                let what = format!(
+                    "The provided configuration file is missing or not accessible: {}",
+                    path.display()
+                );
                 return Err(vec![Diagnostic::new(language::diagnostic::Kind::Usage, what)]);
             }
             path => path.as_ref().map_or_else(Config::read, |path| Config::of(Some(path.clone()))),
         };
         match &self.command {
-            Command::Dump { only_changed, format, .. } => dump(&config, *only_changed, *format).map_err(|error| vec![*error])?,
+            Command::Dump { only_changed, format, .. } => {
+                dump(&config, *only_changed, *format).map_err(|error| vec![*error])?
+            }
             Command::List { format, .. } => {
-                let all: Map<String, Json> = settings().iter().map(|setting| (setting.name.to_owned(), setting.described())).collect();
+                let all: Map<String, Json> = settings()
+                    .iter()
+                    .map(|setting| (setting.name.to_owned(), setting.described()))
+                    .collect();
                 print_structured(&Json::Object(all), *format);
             }
             Command::View { .. } => match config.file() {
-                Some(path) => crate::report::output::print_bytes(&std::fs::read(path).unwrap_or_default()),
+                Some(path) => {
+                    crate::report::output::print_bytes(&std::fs::read(path).unwrap_or_default())
+                }
                 None => {
                     return Err(vec![
-                        Diagnostic::input("there is no configuration file").hint("`ansible-config init --disabled` writes one"),
+                        Diagnostic::input("there is no configuration file")
+                            .hint("`ansible-config init --disabled` writes one"),
                     ]);
                 }
             },
@@ -244,7 +269,9 @@ fn dump(config: &Config, only_changed: bool, format: Format) -> Result<(), Box<D
         print(&format!("{out}\nGALAXY_SERVERS:\n"));
         return Ok(());
     }
-    let rows = all.iter().map(|(name, origin, value)| json!({"name": name, "origin": origin, "value": value.to_json()}));
+    let rows = all.iter().map(
+        |(name, origin, value)| json!({"name": name, "origin": origin, "value": value.to_json()}),
+    );
     print_structured(&rows.chain([json!({"GALAXY_SERVERS": {}})]).collect(), format);
     Ok(())
 }
@@ -252,7 +279,8 @@ fn dump(config: &Config, only_changed: bool, format: Format) -> Result<(), Box<D
 /// Generates a configuration file with every setting at its default, grouped by section.
 fn default_config_file(disabled: bool) -> String {
     let all = settings();
-    let sections: BTreeSet<&str> = all.iter().flat_map(|setting| &setting.places).map(|(section, _)| *section).collect();
+    let sections: BTreeSet<&str> =
+        all.iter().flat_map(|setting| &setting.places).map(|(section, _)| *section).collect();
     let mut out = String::new();
     for section in sections {
         let _ = writeln!(out, "[{section}]");
@@ -278,19 +306,25 @@ fn default_config_file(disabled: bool) -> String {
     out
 }
 
-/// Returns errors for the unknown keys in known sections of the configuration file, and for values of the wrong type.
+/// Returns errors for the unknown keys in known sections of the configuration file, and for values
+/// of the wrong type.
 fn validate(config: &Config) -> Result<u8, Vec<Diagnostic>> {
     let all = settings();
-    let known: BTreeSet<(&str, &str)> = all.iter().flat_map(|setting| setting.places.iter().copied()).collect();
+    let known: BTreeSet<(&str, &str)> =
+        all.iter().flat_map(|setting| setting.places.iter().copied()).collect();
     let sections: BTreeSet<&str> = known.iter().map(|(section, _)| *section).collect();
-    let mut wrong: Vec<Diagnostic> = all.iter().filter_map(|setting| setting.value(config).err()).map(|error| *error).collect();
+    let mut wrong: Vec<Diagnostic> =
+        all.iter().filter_map(|setting| setting.value(config).err()).map(|error| *error).collect();
     for (section, key) in config.keys() {
         // Skip unknown sections: Galaxy servers have their own, and plugin sections are not in the
         // table.
         if sections.contains(section) && !known.contains(&(section, key)) {
             let others = known.iter().filter(|(of, _)| *of == section).map(|(_, key)| *key);
             wrong.push(
-                Diagnostic::input(format!("Found unknown configuration setting '{key}' in section '{section}'")).nearest(key, others),
+                Diagnostic::input(format!(
+                    "Found unknown configuration setting '{key}' in section '{section}'"
+                ))
+                .nearest(key, others),
             );
         }
     }
@@ -304,13 +338,24 @@ mod tests {
     #[test]
     fn every_setting_is_read() {
         let all = settings();
-        assert!(all.len() > 200 && all.iter().all(|setting| !setting.name.is_empty() && !setting.kind.is_empty()));
-        let forks = all.iter().find(|setting| setting.name == "DEFAULT_FORKS").expect("it is there");
-        assert_eq!((&forks.places[..], &forks.variables[..]), (&[("defaults", "forks")][..], &["ANSIBLE_FORKS"][..]));
+        assert!(
+            all.len() > 200
+                && all.iter().all(|setting| !setting.name.is_empty() && !setting.kind.is_empty())
+        );
+        let forks =
+            all.iter().find(|setting| setting.name == "DEFAULT_FORKS").expect("it is there");
+        assert_eq!(
+            (&forks.places[..], &forks.variables[..]),
+            (&[("defaults", "forks")][..], &["ANSIBLE_FORKS"][..])
+        );
         assert_eq!(forks.default, Value::Int(5));
         assert_eq!(forks.typed("20", Path::new("/"), "x").expect("a number"), Value::Int(20));
         assert!(forks.typed("many", Path::new("/"), "x").is_err());
-        let roles = all.iter().find(|setting| setting.name == "DEFAULT_ROLES_PATH").expect("it is there");
-        assert_eq!(roles.typed("roles:/x", Path::new("/srv"), "x").expect("paths").to_string(), "['/srv/roles', '/x']");
+        let roles =
+            all.iter().find(|setting| setting.name == "DEFAULT_ROLES_PATH").expect("it is there");
+        assert_eq!(
+            roles.typed("roles:/x", Path::new("/srv"), "x").expect("paths").to_string(),
+            "['/srv/roles', '/x']"
+        );
     }
 }

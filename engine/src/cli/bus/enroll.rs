@@ -13,10 +13,12 @@ const PLAYBOOK: &str = include_str!("enroll.yaml");
 
 /// Install an agent that connects hosts directly to a message bus.
 ///
-/// Uses the existing connection to install the `engine` binary, a key and a systemd service on each host. After that, set
-/// `ansible_connection: bus` to reach the hosts; they no longer need sshd or an open port.
+/// Uses the existing connection to install the `engine` binary, a key and a systemd service on each
+/// host. After that, set `ansible_connection: bus` to reach the hosts; they no longer need sshd or
+/// an open port.
 ///
-/// Shows the planned changes and asks for confirmation first, unless `--yes` is given or there is no terminal.
+/// Shows the planned changes and asks for confirmation first, unless `--yes` is given or there is
+/// no terminal.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Enroll {
     /// Host pattern, such as `web` or `web:&production`
@@ -25,7 +27,8 @@ pub(in crate::cli) struct Enroll {
     /// NATS server URL for the hosts to connect to, such as `nats://bus.example.org:4222`
     #[arg(long = "to", value_name = "URL")]
     servers: String,
-    /// `engine` binary to install, for hosts with a different CPU architecture [default: the running binary]
+    /// `engine` binary to install, for hosts with a different CPU architecture [default: the
+    /// running binary]
     #[arg(long, value_name = "FILE", requires = "architecture")]
     program: Option<PathBuf>,
     /// CPU architecture of that binary, as printed by `uname -m`
@@ -42,13 +45,22 @@ pub(in crate::cli) struct Enroll {
 
 impl Enroll {
     pub(in crate::cli) fn run(self) -> Done {
-        if self.servers.contains(|c: char| c.is_whitespace() || c.is_control() || "%$\"'\\".contains(c)) {
-            return Err(vec![Diagnostic::input(format!("`{}` is no address of a NATS server", self.servers.escape_debug()))]);
+        if self
+            .servers
+            .contains(|c: char| c.is_whitespace() || c.is_control() || "%$\"'\\".contains(c))
+        {
+            return Err(vec![Diagnostic::input(format!(
+                "`{}` is no address of a NATS server",
+                self.servers.escape_debug()
+            ))]);
         }
-        let system = |what: &str, e: std::io::Error| vec![Diagnostic::new(Kind::System, what.to_owned()).note(e.to_string())];
+        let system = |what: &str, e: std::io::Error| {
+            vec![Diagnostic::new(Kind::System, what.to_owned()).note(e.to_string())]
+        };
         let folder = BusFolder::new(self.connection.bus_folder.clone());
         let key = folder.public_key().map_err(|error| vec![*error])?;
-        let own = std::env::current_exe().map_err(|e| system("this program does not find itself", e))?;
+        let own =
+            std::env::current_exe().map_err(|e| system("this program does not find itself", e))?;
         let variables = json!({
             "architecture": self.architecture.as_deref().unwrap_or(std::env::consts::ARCH),
             "controller": format!("{} {key}", own_name()),
@@ -56,9 +68,11 @@ impl Enroll {
             "servers": self.servers,
             "workers": folder.file("workers"),
         });
-        let place = tempfile::tempdir().map_err(|e| system("there is no folder for temporary files", e))?;
+        let place =
+            tempfile::tempdir().map_err(|e| system("there is no folder for temporary files", e))?;
         let playbook = place.path().join("enroll.yaml");
-        std::fs::write(&playbook, PLAYBOOK).map_err(|e| system("the playbook cannot be written", e))?;
+        std::fs::write(&playbook, PLAYBOOK)
+            .map_err(|e| system("the playbook cannot be written", e))?;
         let limit = match &self.hosts.limit {
             Some(limit) => format!("{}:&{limit}", self.pattern),
             None => self.pattern.clone(),
@@ -69,6 +83,12 @@ impl Enroll {
             project: Some("engine enroll".into()),
             ..PlaybookOptions::default()
         };
-        Apply::of(playbook, InventoryOptions { limit: Some(limit), ..self.hosts }, self.connection, self.yes).run()
+        Apply::of(
+            playbook,
+            InventoryOptions { limit: Some(limit), ..self.hosts },
+            self.connection,
+            self.yes,
+        )
+        .run()
     }
 }

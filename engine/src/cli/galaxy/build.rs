@@ -25,19 +25,34 @@ impl Build {
         let here = [PathBuf::from(".")];
         for folder in if self.folders.is_empty() { &here[..] } else { &self.folders } {
             let missing = || {
-                let error = Diagnostic::input(format!("there is no `galaxy.yml` in `{}`", folder.display()));
+                let error = Diagnostic::input(format!(
+                    "there is no `galaxy.yml` in `{}`",
+                    folder.display()
+                ));
                 vec![error.hint("name the folder of a collection; `engine galaxy collection init` makes a new one")]
             };
             let info = manifest::source(folder)?.ok_or_else(missing)?;
-            let Some(version) = info.version.as_deref().filter(|version| semver::Version::parse(version).is_ok()) else {
-                let error = Diagnostic::input(format!("the `version` of `{}` in `{}` is none", info.full_name(), folder.display()));
+            let Some(version) =
+                info.version.as_deref().filter(|version| semver::Version::parse(version).is_ok())
+            else {
+                let error = Diagnostic::input(format!(
+                    "the `version` of `{}` in `{}` is none",
+                    info.full_name(),
+                    folder.display()
+                ));
                 return Err(vec![error.hint("versions have three numbers, such as `1.0.0`")]);
             };
-            let path = self.output_path.join(format!("{}-{}-{version}.tar.gz", info.namespace, info.name));
+            let path =
+                self.output_path.join(format!("{}-{}-{version}.tar.gz", info.namespace, info.name));
             if path.exists() && !self.force {
-                return Err(vec![Diagnostic::input(format!("`{}` is there already", path.display())).hint("`--force` replaces it")]);
+                return Err(vec![
+                    Diagnostic::input(format!("`{}` is there already", path.display()))
+                        .hint("`--force` replaces it"),
+                ]);
             }
-            let failed = |error: std::io::Error| vec![Diagnostic::input(format!("`{}` cannot be written: {error}", path.display()))];
+            let failed = |error: std::io::Error| {
+                vec![Diagnostic::input(format!("`{}` cannot be written: {error}", path.display()))]
+            };
             let packed = manifest::build(folder, &info)?;
             std::fs::create_dir_all(&self.output_path).map_err(failed)?;
             language::files::write::shared(&path, &packed).map_err(failed)?;

@@ -12,7 +12,8 @@ use std::path::PathBuf;
 /// `ansible-galaxy collection download`.
 #[derive(Debug, clap::Args)]
 pub(super) struct Download {
-    /// Collections, each given as `namespace.name[:VERSION_RANGE]`, a URL, an archive or a directory
+    /// Collections, each given as `namespace.name[:VERSION_RANGE]`, a URL, an archive or a
+    /// directory
     #[arg(value_name = "COLLECTION", conflicts_with = "file")]
     names: Vec<String>,
     /// Read the list from a requirements file
@@ -42,24 +43,47 @@ impl Download {
         let (mut wanted, _) = wanted(Kind::Collection, &self.names, self.file.as_deref())?;
         wanted.retain(|requirement| requirement.kind == Kind::Collection);
         // Download everything, even collections that are already installed.
-        let wishes =
-            Wishes { servers: self.servers.clone(), force: true, no_dependencies: self.no_deps, previews: self.pre, ..Wishes::default() };
+        let wishes = Wishes {
+            servers: self.servers.clone(),
+            force: true,
+            no_dependencies: self.no_deps,
+            previews: self.pre,
+            ..Wishes::default()
+        };
         wishes.installer(|installer| {
             let mut packages = installer.resolve(&wanted)?;
             installer.load(&mut packages, &wanted)?;
-            let failed =
-                |error: std::io::Error| vec![Diagnostic::input(format!("`{}` cannot be written: {error}", self.download_path.display()))];
+            let failed = |error: std::io::Error| {
+                vec![Diagnostic::input(format!(
+                    "`{}` cannot be written: {error}",
+                    self.download_path.display()
+                ))]
+            };
             std::fs::create_dir_all(&self.download_path).map_err(failed)?;
             let mut list = String::from("collections:\n");
             for package in &packages {
                 let version = package.locked.version.as_deref().unwrap_or("0.0.0");
-                let file = format!("{}-{}.tar.gz", package.locked.name.replace('.', "-"), version.replace('/', "_"));
-                let bytes = package.content.as_ref().map(|content| &*content.bytes).unwrap_or_default();
-                language::files::write::shared(&self.download_path.join(&file), bytes).map_err(failed)?;
+                let file = format!(
+                    "{}-{}.tar.gz",
+                    package.locked.name.replace('.', "-"),
+                    version.replace('/', "_")
+                );
+                let bytes =
+                    package.content.as_ref().map(|content| &*content.bytes).unwrap_or_default();
+                language::files::write::shared(&self.download_path.join(&file), bytes)
+                    .map_err(failed)?;
                 list.push_str(&format!("- name: {file}\n  type: file\n"));
-                print(&format!("Collection '{}:{}' was downloaded successfully\n", line(&package.locked.name), line(version)));
+                print(&format!(
+                    "Collection '{}:{}' was downloaded successfully\n",
+                    line(&package.locked.name),
+                    line(version)
+                ));
             }
-            language::files::write::shared(&self.download_path.join("requirements.yml"), list.as_bytes()).map_err(failed)?;
+            language::files::write::shared(
+                &self.download_path.join("requirements.yml"),
+                list.as_bytes(),
+            )
+            .map_err(failed)?;
             Ok(EXIT_DONE)
         })
     }

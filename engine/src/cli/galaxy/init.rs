@@ -48,7 +48,8 @@ struct Place {
     /// Accepted for compatibility with Ansible; this command never contacts a server
     #[arg(long)]
     offline: bool,
-    /// Variables for skeleton templates: `name=value` pairs, inline YAML or JSON, or `@FILE` (repeatable)
+    /// Variables for skeleton templates: `name=value` pairs, inline YAML or JSON, or `@FILE`
+    /// (repeatable)
     #[arg(short = 'e', long = "extra-vars", value_name = "VARS")]
     extra_vars: Vec<String>,
 }
@@ -83,7 +84,10 @@ const COLLECTION_FILES: [(&str, &str); 4] = [
          # Patterns of files that do not belong into the archive.\nbuild_ignore: []\n",
     ),
     ("meta/runtime.yml", "---\nrequires_ansible: \">=2.15.0\"\n"),
-    ("plugins/README.md", "# Plugins\n\nEach kind has a folder of its own: `modules`, `filter`, `lookup`, `module_utils` and others.\n"),
+    (
+        "plugins/README.md",
+        "# Plugins\n\nEach kind has a folder of its own: `modules`, `filter`, `lookup`, `module_utils` and others.\n",
+    ),
 ];
 /// The empty directories of a new collection.
 const COLLECTION_FOLDERS: [&str; 3] = ["docs", "plugins", "roles"];
@@ -94,14 +98,22 @@ impl Place {
         let whole = self.init_path.join(path);
         if whole.exists() && !self.force {
             let error = Diagnostic::input(format!("`{}` is there already", whole.display()));
-            return Err(Box::new(error.hint("`--force` writes into it; files of the same name are replaced")));
+            return Err(Box::new(
+                error.hint("`--force` writes into it; files of the same name are replaced"),
+            ));
         }
         Ok(whole)
     }
 
     /// Creates these directories and files in `path` below `--init-path`, passing each file's
     /// content through `fill`.
-    fn make(&self, path: &Path, files: &[(&str, &str)], folders: &[&str], fill: impl Fn(&str) -> String) -> Result<()> {
+    fn make(
+        &self,
+        path: &Path,
+        files: &[(&str, &str)],
+        folders: &[&str],
+        fill: impl Fn(&str) -> String,
+    ) -> Result<()> {
         let whole = self.whole(path)?;
         let write = || -> std::io::Result<()> {
             folders.iter().try_for_each(|folder| std::fs::create_dir_all(whole.join(folder)))?;
@@ -111,7 +123,9 @@ impl Place {
                 std::fs::write(file, fill(text))
             })
         };
-        write().map_err(|error| Box::new(Diagnostic::input(format!("`{}` cannot be written: {error}", whole.display()))))
+        write().map_err(|error| {
+            Box::new(Diagnostic::input(format!("`{}` cannot be written: {error}", whole.display())))
+        })
     }
 }
 
@@ -119,15 +133,21 @@ impl Role {
     pub(super) fn run(&self) -> Done {
         if !is_folder_name(&self.name) {
             return Err(vec![
-                Diagnostic::input(format!("`{}` cannot be the name of a role", self.name)).hint("use letters, digits, `_` and `-`"),
+                Diagnostic::input(format!("`{}` cannot be the name of a role", self.name))
+                    .hint("use letters, digits, `_` and `-`"),
             ]);
         }
         match Skeleton::wanted("role", self.role_skeleton.as_deref())? {
             Some(skeleton) => {
-                let variables = Variables::new(&skeleton::of_role(&self.name, &self.kind), &self.place.extra_vars)?;
+                let variables = Variables::new(
+                    &skeleton::of_role(&self.name, &self.kind),
+                    &self.place.extra_vars,
+                )?;
                 skeleton.copy(&self.place.whole(Path::new(&self.name))?, variables)?;
             }
-            None => self.place.make(Path::new(&self.name), &ROLE_FILES, &ROLE_FOLDERS, |text| text.replace("NAME", &self.name))?,
+            None => self.place.make(Path::new(&self.name), &ROLE_FILES, &ROLE_FOLDERS, |text| {
+                text.replace("NAME", &self.name)
+            })?,
         }
         print(&format!("- Role {} was created successfully\n", self.name));
         Ok(EXIT_DONE)
@@ -136,14 +156,17 @@ impl Role {
 
 impl Collection {
     pub(super) fn run(&self) -> Done {
-        let Some((space, name)) = self.name.split_once('.').filter(|_| is_collection_name(&self.name)) else {
+        let Some((space, name)) =
+            self.name.split_once('.').filter(|_| is_collection_name(&self.name))
+        else {
             let error = Diagnostic::input(format!("`{}` is no name of a collection", self.name));
             return Err(vec![error.hint("names are `namespace.name`, of letters, digits and `_`")]);
         };
         let path = Path::new(space).join(name);
         match Skeleton::wanted("collection", self.collection_skeleton.as_deref())? {
             Some(skeleton) => {
-                let variables = Variables::new(&skeleton::of_collection(space, name), &self.place.extra_vars)?;
+                let variables =
+                    Variables::new(&skeleton::of_collection(space, name), &self.place.extra_vars)?;
                 skeleton.copy(&self.place.whole(&path)?, variables)?;
             }
             None => {

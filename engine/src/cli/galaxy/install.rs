@@ -35,7 +35,8 @@ struct Common {
 /// `ansible-galaxy role install`.
 #[derive(Debug, clap::Args)]
 pub(super) struct Roles {
-    /// Roles, each given as `namespace.name`, a URL or an archive, optionally followed by `,VERSION` and `,NAME`
+    /// Roles, each given as `namespace.name`, a URL or an archive, optionally followed by
+    /// `,VERSION` and `,NAME`
     #[arg(value_name = "ROLE", conflicts_with = "file")]
     names: Vec<String>,
     /// Read the list from a requirements file
@@ -54,7 +55,8 @@ pub(super) struct Roles {
 /// `ansible-galaxy collection install`.
 #[derive(Debug, clap::Args)]
 pub(super) struct Collections {
-    /// Collections, each given as `namespace.name[:VERSION_RANGE]`, a URL, an archive or a directory
+    /// Collections, each given as `namespace.name[:VERSION_RANGE]`, a URL, an archive or a
+    /// directory
     #[arg(value_name = "COLLECTION", conflicts_with = "file")]
     names: Vec<String>,
     /// Read the list from a requirements file
@@ -69,7 +71,8 @@ pub(super) struct Collections {
     /// Upgrade installed collections to the newest allowed versions
     #[arg(short = 'U', long)]
     upgrade: bool,
-    /// Do not contact Galaxy servers, for example when installing from local archives or directories
+    /// Do not contact Galaxy servers, for example when installing from local archives or
+    /// directories
     #[arg(long)]
     offline: bool,
     /// Accepted for compatibility with Ansible; server responses are never cached
@@ -109,7 +112,9 @@ impl Roles {
             let all = wanted.len();
             wanted.retain(|requirement| requirement.kind == Kind::Role);
             if wanted.len() < all && plain {
-                tell("[WARNING]: the collections of the file are left out, as --roles-path is only for roles\n");
+                tell(
+                    "[WARNING]: the collections of the file are left out, as --roles-path is only for roles\n",
+                );
             }
         }
         let wishes = Wishes { roles_path: self.roles_path.clone(), ..self.common.wishes() };
@@ -121,7 +126,9 @@ impl Collections {
     pub(super) fn run(&self) -> Done {
         let (mut wanted, lock) = wanted(Kind::Collection, &self.names, self.file.as_deref())?;
         wanted.retain(|requirement| requirement.kind == Kind::Collection);
-        wanted.iter_mut().for_each(|requirement| requirement.signatures.extend(self.more_signatures.iter().cloned()));
+        wanted.iter_mut().for_each(|requirement| {
+            requirement.signatures.extend(self.more_signatures.iter().cloned())
+        });
         let wishes = Wishes {
             collections_path: self.collections_path.clone(),
             signatures: self.signatures.clone(),
@@ -135,7 +142,11 @@ impl Collections {
 }
 
 /// Returns the requirements, and the path of the requirements file's lock file if it exists.
-pub(super) fn wanted(kind: Kind, names: &[String], file: Option<&Path>) -> Result<(Vec<Requirement>, Option<PathBuf>), Vec<Diagnostic>> {
+pub(super) fn wanted(
+    kind: Kind,
+    names: &[String],
+    file: Option<&Path>,
+) -> Result<(Vec<Requirement>, Option<PathBuf>), Vec<Diagnostic>> {
     if let Some(file) = file {
         let (wanted, lock) = read_files(&[file.to_path_buf()])?;
         return Ok((wanted, Some(lock).filter(|lock| lock.is_file())));
@@ -149,18 +160,30 @@ pub(super) fn wanted(kind: Kind, names: &[String], file: Option<&Path>) -> Resul
 
 /// Installs the requirements, prints the outcome, and updates the lock file if there is one. With
 /// `ignore_errors`, each requirement is installed separately and failures become warnings.
-fn install(wishes: &Wishes, wanted: Vec<Requirement>, lock: Option<&Path>, ignore_errors: bool) -> Done {
+fn install(
+    wishes: &Wishes,
+    wanted: Vec<Requirement>,
+    lock: Option<&Path>,
+    ignore_errors: bool,
+) -> Done {
     let known = lock.map(Lock::read).transpose()?.flatten();
-    let kinds = [Kind::Role, Kind::Collection].map(|kind| wanted.iter().any(|requirement| requirement.kind == kind));
+    let kinds = [Kind::Role, Kind::Collection]
+        .map(|kind| wanted.iter().any(|requirement| requirement.kind == kind));
     let wishes = Wishes { keeps_installed: known.is_none(), lock: known.clone(), ..wishes.clone() };
-    let parts: Vec<Vec<Requirement>> = if ignore_errors { wanted.into_iter().map(|one| vec![one]).collect() } else { vec![wanted] };
+    let parts: Vec<Vec<Requirement>> = if ignore_errors {
+        wanted.into_iter().map(|one| vec![one]).collect()
+    } else {
+        vec![wanted]
+    };
     wishes.installer(|installer| {
         let (mut all, mut has_failed) = (Vec::new(), false);
         for part in parts {
             match install_together(installer, &part) {
                 Ok(done) => all.extend(done),
                 Err(errors) if ignore_errors => {
-                    errors.iter().for_each(|error| tell(&error.render_warning(Paint::stderr().colour)));
+                    errors
+                        .iter()
+                        .for_each(|error| tell(&error.render_warning(Paint::stderr().colour)));
                     has_failed = true;
                 }
                 Err(errors) => return Err(errors),
@@ -171,11 +194,15 @@ fn install(wishes: &Wishes, wanted: Vec<Requirement>, lock: Option<&Path>, ignor
             let mut after = Lock::of(all.iter().map(|done| &done.package));
             // Keep the lock entries of a kind that was not requested. After a failure, also keep
             // the old entries, so that failed packages and their dependencies stay pinned.
-            for (now, before, is_asked) in
-                [(&mut after.roles, known.roles, kinds[0]), (&mut after.collections, known.collections, kinds[1])]
-            {
+            for (now, before, is_asked) in [
+                (&mut after.roles, known.roles, kinds[0]),
+                (&mut after.collections, known.collections, kinds[1]),
+            ] {
                 if has_failed || !is_asked {
-                    let kept: Vec<_> = before.into_iter().filter(|old| now.iter().all(|new| new.name != old.name)).collect();
+                    let kept: Vec<_> = before
+                        .into_iter()
+                        .filter(|old| now.iter().all(|new| new.name != old.name))
+                        .collect();
                     now.extend(kept);
                     now.sort_by(|one, other| one.name.cmp(&other.name));
                 }
@@ -187,7 +214,10 @@ fn install(wishes: &Wishes, wanted: Vec<Requirement>, lock: Option<&Path>, ignor
 }
 
 /// Resolves, downloads and installs these requirements together.
-fn install_together(installer: &Installer<'_>, wanted: &[Requirement]) -> Result<Vec<Put>, Vec<Diagnostic>> {
+fn install_together(
+    installer: &Installer<'_>,
+    wanted: &[Requirement],
+) -> Result<Vec<Put>, Vec<Diagnostic>> {
     let mut packages = installer.resolve(wanted)?;
     installer.load(&mut packages, wanted)?;
     installer.put(packages)
@@ -201,20 +231,35 @@ fn install_report(all: &[Put], [roles, collections]: [bool; 2]) -> String {
     if roles {
         text.push_str("Starting galaxy role install process\n");
         for done in of(Kind::Role) {
-            let version = done.package.locked.version.as_deref().map(|version| format!(" ({})", line(version))).unwrap_or_default();
-            let became = if done.outcome == Outcome::Kept { "is already installed, skipping." } else { "was installed successfully" };
+            let version = done
+                .package
+                .locked
+                .version
+                .as_deref()
+                .map(|version| format!(" ({})", line(version)))
+                .unwrap_or_default();
+            let became = if done.outcome == Outcome::Kept {
+                "is already installed, skipping."
+            } else {
+                "was installed successfully"
+            };
             text.push_str(&format!("- {}{version} {became}\n", line(&done.package.locked.name)));
         }
     }
     if collections {
         text.push_str("Starting galaxy collection install process\n");
-        let fresh: Vec<&Put> = of(Kind::Collection).filter(|done| done.outcome != Outcome::Kept).collect();
+        let fresh: Vec<&Put> =
+            of(Kind::Collection).filter(|done| done.outcome != Outcome::Kept).collect();
         if fresh.is_empty() {
             text.push_str("Nothing to do. All requested collections are already installed. If you want to reinstall them, consider using `--force`.\n");
         }
         for done in fresh {
             let version = done.package.locked.version.as_deref().unwrap_or("*");
-            text.push_str(&format!("{}:{} was installed successfully\n", line(&done.package.locked.name), line(version)));
+            text.push_str(&format!(
+                "{}:{} was installed successfully\n",
+                line(&done.package.locked.name),
+                line(version)
+            ));
         }
     }
     text

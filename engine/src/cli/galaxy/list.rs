@@ -59,10 +59,18 @@ pub(super) struct Remove {
 
 /// Returns the installed roles or collections by directory, optionally filtered by `name`. Fails if
 /// `name` is not installed.
-fn found(kind: Kind, places: &Places, name: Option<&str>) -> Result<Vec<(PathBuf, Vec<Installed>)>, Vec<Diagnostic>> {
+fn found(
+    kind: Kind,
+    places: &Places,
+    name: Option<&str>,
+) -> Result<Vec<(PathBuf, Vec<Installed>)>, Vec<Diagnostic>> {
     let folders = if kind == Kind::Role { &places.roles } else { &places.collections };
     let inner = |folder: &PathBuf| {
-        if kind == Kind::Role || folder.ends_with("ansible_collections") { folder.clone() } else { folder.join("ansible_collections") }
+        if kind == Kind::Role || folder.ends_with("ansible_collections") {
+            folder.clone()
+        } else {
+            folder.join("ansible_collections")
+        }
     };
     let mut all: Vec<(PathBuf, Vec<Installed>)> = Vec::new();
     for folder in folders.iter().map(inner).filter(|folder| folder.is_dir()) {
@@ -83,25 +91,49 @@ impl Collections {
     pub(super) fn run(&self) -> Done {
         let config = Config::read();
         let mut places = places(&config, None, None);
-        let more = self.collections_path.iter().flat_map(|paths| std::env::split_paths(paths).collect::<Vec<_>>());
+        let more = self
+            .collections_path
+            .iter()
+            .flat_map(|paths| std::env::split_paths(paths).collect::<Vec<_>>());
         places.collections.splice(0..0, more);
         let all = found(Kind::Collection, &places, self.name.as_deref())?;
         let version = |one: &Installed| one.version.clone().unwrap_or_else(|| "*".into());
         let as_json = || -> Json {
-            let folder = |there: &[Installed]| there.iter().map(|one| (one.name.clone(), json!({ "version": version(one) }))).collect();
-            Json::Object(all.iter().map(|(path, there)| (path.display().to_string(), Json::Object(folder(there)))).collect())
+            let folder = |there: &[Installed]| {
+                there
+                    .iter()
+                    .map(|one| (one.name.clone(), json!({ "version": version(one) })))
+                    .collect()
+            };
+            Json::Object(
+                all.iter()
+                    .map(|(path, there)| (path.display().to_string(), Json::Object(folder(there))))
+                    .collect(),
+            )
         };
         match self.format {
             Format::Json => print_json(&as_json()),
             Format::Yaml => print(&serde_yaml::to_string(&as_json()).unwrap_or_default()),
             Format::Human => {
                 for (path, there) in all.iter().filter(|(_, there)| !there.is_empty()) {
-                    let wide = |texts: Vec<usize>, least: usize| texts.into_iter().fold(least, usize::max);
-                    let names = wide(there.iter().map(|one| one.name.chars().count()).collect(), "Collection".len());
-                    let versions = wide(there.iter().map(|one| version(one).chars().count()).collect(), "Version".len());
-                    let row = |name: &str, version: &str| format!("{name:names$} {version:versions$}\n");
-                    let rows: String = there.iter().map(|one| row(&line(&one.name), &line(&version(one)))).collect();
-                    let head = row("Collection", "Version") + &row(&"-".repeat(names), &"-".repeat(versions));
+                    let wide =
+                        |texts: Vec<usize>, least: usize| texts.into_iter().fold(least, usize::max);
+                    let names = wide(
+                        there.iter().map(|one| one.name.chars().count()).collect(),
+                        "Collection".len(),
+                    );
+                    let versions = wide(
+                        there.iter().map(|one| version(one).chars().count()).collect(),
+                        "Version".len(),
+                    );
+                    let row =
+                        |name: &str, version: &str| format!("{name:names$} {version:versions$}\n");
+                    let rows: String = there
+                        .iter()
+                        .map(|one| row(&line(&one.name), &line(&version(one))))
+                        .collect();
+                    let head = row("Collection", "Version")
+                        + &row(&"-".repeat(names), &"-".repeat(versions));
                     print(&format!("\n# {}\n{head}{rows}", path.display()));
                 }
             }
@@ -114,9 +146,19 @@ impl Roles {
     pub(super) fn run(&self) -> Done {
         let places = places(&Config::read(), self.roles_path.clone(), None);
         for (path, there) in found(Kind::Role, &places, self.name.as_deref())? {
-            let version =
-                |one: &Installed| line(one.version.as_deref().filter(|text| !text.is_empty()).unwrap_or("(unknown version)")).into_owned();
-            let rows: String = there.iter().map(|one| format!("- {}, {}\n", line(&one.name), version(one))).collect();
+            let version = |one: &Installed| {
+                line(
+                    one.version
+                        .as_deref()
+                        .filter(|text| !text.is_empty())
+                        .unwrap_or("(unknown version)"),
+                )
+                .into_owned()
+            };
+            let rows: String = there
+                .iter()
+                .map(|one| format!("- {}, {}\n", line(&one.name), version(one)))
+                .collect();
             print(&format!("# {}\n{rows}", path.display()));
         }
         Ok(EXIT_DONE)

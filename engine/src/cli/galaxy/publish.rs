@@ -29,21 +29,35 @@ pub(super) struct Publish {
 impl Publish {
     pub(super) fn run(&self) -> Done {
         let bytes = fetch::file(&self.archive)?;
-        let about = Locked { how: "file".into(), source: self.archive.display().to_string(), ..Locked::default() };
+        let about = Locked {
+            how: "file".into(),
+            source: self.archive.display().to_string(),
+            ..Locked::default()
+        };
         // Validate the archive first: one that cannot be installed must not be published.
         let package = Package::collection(about, bytes.clone())?;
         let servers = self.servers.open(&Config::read())?;
-        let api = servers.first().ok_or_else(|| vec![Diagnostic::input("no galaxy server is configured")])?;
-        let name = format!("{} {}", package.locked.name, package.locked.version.unwrap_or_default());
-        let file = self.archive.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
+        let api = servers
+            .first()
+            .ok_or_else(|| vec![Diagnostic::input("no galaxy server is configured")])?;
+        let name =
+            format!("{} {}", package.locked.name, package.locked.version.unwrap_or_default());
+        let file = self
+            .archive
+            .file_name()
+            .map(|name| name.to_string_lossy().into_owned())
+            .unwrap_or_default();
         let task = api.publish(&file, &bytes)?;
         match task.filter(|_| !self.no_wait) {
             Some(task) => {
-                let limit = (self.import_timeout > 0).then(|| Duration::from_secs(self.import_timeout));
+                let limit =
+                    (self.import_timeout > 0).then(|| Duration::from_secs(self.import_timeout));
                 api.wait_for(&task, limit)?;
                 print(&format!("{name} was published to {}\n", api.server.name));
             }
-            None => print(&format!("{name} was sent to {}, which looks at it now\n", api.server.name)),
+            None => {
+                print(&format!("{name} was sent to {}, which looks at it now\n", api.server.name))
+            }
         }
         Ok(EXIT_DONE)
     }

@@ -22,14 +22,17 @@ use std::time::Duration;
 
 /// Install the roles and collections listed in `requirements.yml`.
 ///
-/// The installed versions are recorded in `requirements.lock`, next to the requirements file. Commit the lock file so that everyone
-/// installs the same versions, and use `--upgrade` to update them.
+/// The installed versions are recorded in `requirements.lock`, next to the requirements file.
+/// Commit the lock file so that everyone installs the same versions, and use `--upgrade` to update
+/// them.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Install {
-    /// Requirements file to read (repeatable) [default: `requirements.yml` in the current directory, `roles/` and `collections/`]
+    /// Requirements file to read (repeatable) [default: `requirements.yml` in the current
+    /// directory, `roles/` and `collections/`]
     #[arg(short = 'r', long = "requirements", value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// Install exactly the locked versions, and fail if the lock file is missing or incomplete (for CI)
+    /// Install exactly the locked versions, and fail if the lock file is missing or incomplete (for
+    /// CI)
     #[arg(long, conflicts_with = "upgrade")]
     locked: bool,
     /// Upgrade to the newest allowed versions and update the lock file
@@ -82,8 +85,12 @@ impl ServerOptions {
             ignore_certs: self.ignore_certs,
             timeout: self.timeout,
         };
-        let setting = |variable: &str, section: &str, key: &str| config.text(variable, section, key);
-        Ok(servers::configured(&setting, &options)?.into_iter().map(|server| Arc::new(Api::new(server))).collect())
+        let setting =
+            |variable: &str, section: &str, key: &str| config.text(variable, section, key);
+        Ok(servers::configured(&setting, &options)?
+            .into_iter()
+            .map(|server| Arc::new(Api::new(server)))
+            .collect())
     }
 }
 
@@ -98,27 +105,48 @@ pub(crate) struct SignatureOptions {
     disable_gpg_verify: bool,
     /// Number of valid signatures required, or `all` [default: 1]
     ///
-    /// A collection with no signatures is accepted unless the value starts with `+`, as in `+1` or `+all`.
+    /// A collection with no signatures is accepted unless the value starts with `+`, as in `+1` or
+    /// `+all`.
     #[arg(long, value_name = "COUNT", allow_hyphen_values = true)]
     required_valid_signature_count: Option<String>,
     /// GnuPG error status to ignore when verifying signatures, such as EXPKEYSIG (repeatable)
-    #[arg(long = "ignore-signature-status-code", alias = "ignore-signature-status-codes", value_name = "CODE")]
+    #[arg(
+        long = "ignore-signature-status-code",
+        alias = "ignore-signature-status-codes",
+        value_name = "CODE"
+    )]
     ignored: Vec<String>,
 }
 
 impl SignatureOptions {
-    /// Returns the signature policy from the options and the configuration, or `None` if there is no keyring or verification is disabled.
+    /// Returns the signature policy from the options and the configuration, or `None` if there is
+    /// no keyring or verification is disabled.
     fn policy(&self, config: &Config) -> Result<Option<SignaturePolicy>, Vec<Diagnostic>> {
-        let configured = config.paths("ANSIBLE_GALAXY_GPG_KEYRING", "galaxy", "gpg_keyring").into_iter().next();
-        let disabled =
-            self.disable_gpg_verify || config.flag("ANSIBLE_GALAXY_DISABLE_GPG_VERIFY", "galaxy", "disable_gpg_verify") == Some(true);
-        let Some(keyring) = self.keyring.clone().or(configured).filter(|_| !disabled) else { return Ok(None) };
+        let configured =
+            config.paths("ANSIBLE_GALAXY_GPG_KEYRING", "galaxy", "gpg_keyring").into_iter().next();
+        let disabled = self.disable_gpg_verify
+            || config.flag("ANSIBLE_GALAXY_DISABLE_GPG_VERIFY", "galaxy", "disable_gpg_verify")
+                == Some(true);
+        let Some(keyring) = self.keyring.clone().or(configured).filter(|_| !disabled) else {
+            return Ok(None);
+        };
         // GnuPG would resolve a bare file name against its home directory.
         let keyring = std::path::absolute(&keyring).unwrap_or(keyring);
-        let count = ("ANSIBLE_GALAXY_REQUIRED_VALID_SIGNATURE_COUNT", "galaxy", "required_valid_signature_count");
-        let count = self.required_valid_signature_count.clone().or_else(|| config.text(count.0, count.1, count.2));
+        let count = (
+            "ANSIBLE_GALAXY_REQUIRED_VALID_SIGNATURE_COUNT",
+            "galaxy",
+            "required_valid_signature_count",
+        );
+        let count = self
+            .required_valid_signature_count
+            .clone()
+            .or_else(|| config.text(count.0, count.1, count.2));
         let (required, strict) = SignaturePolicy::count(count.as_deref().unwrap_or("1"))?;
-        let configured = config.list("ANSIBLE_GALAXY_IGNORE_SIGNATURE_STATUS_CODES", "galaxy", "ignore_signature_status_codes");
+        let configured = config.list(
+            "ANSIBLE_GALAXY_IGNORE_SIGNATURE_STATUS_CODES",
+            "galaxy",
+            "ignore_signature_status_codes",
+        );
         let ignored = if self.ignored.is_empty() { configured } else { self.ignored.clone() };
         Ok(Some(SignaturePolicy { keyring, required, strict, ignored }))
     }
@@ -142,12 +170,19 @@ pub(crate) struct Wishes {
 
 impl Wishes {
     /// Builds an installer and passes it to `work`, showing progress on stderr.
-    pub(crate) fn installer<T>(self, work: impl FnOnce(&Installer<'_>) -> Result<T, Vec<Diagnostic>>) -> Result<T, Vec<Diagnostic>> {
+    pub(crate) fn installer<T>(
+        self,
+        work: impl FnOnce(&Installer<'_>) -> Result<T, Vec<Diagnostic>>,
+    ) -> Result<T, Vec<Diagnostic>> {
         let config = Config::read();
         let places = places(&config, self.roles_path, self.collections_path);
         let progress = Progress::new();
         let fetching = |name: &str| progress.fetching(name);
-        let mismatch = ("ANSIBLE_COLLECTIONS_ON_ANSIBLE_VERSION_MISMATCH", "defaults", "collections_on_ansible_version_mismatch");
+        let mismatch = (
+            "ANSIBLE_COLLECTIONS_ON_ANSIBLE_VERSION_MISMATCH",
+            "defaults",
+            "collections_on_ansible_version_mismatch",
+        );
         let mismatch = config.text(mismatch.0, mismatch.1, mismatch.2);
         let installer = Installer {
             servers: self.servers.open(&config)?,
@@ -174,7 +209,11 @@ impl Wishes {
 }
 
 /// Returns the role and collection directories. Command-line options override the configuration.
-pub(crate) fn places(config: &Config, roles: Option<PathBuf>, collections: Option<PathBuf>) -> Places {
+pub(crate) fn places(
+    config: &Config,
+    roles: Option<PathBuf>,
+    collections: Option<PathBuf>,
+) -> Places {
     let or = |configured: Vec<PathBuf>, usual: &[&str]| {
         if !configured.is_empty() {
             return configured;
@@ -186,17 +225,28 @@ pub(crate) fn places(config: &Config, roles: Option<PathBuf>, collections: Optio
     Places {
         roles: roles.map_or_else(|| or(configured, crate::playbook::ROLES_PATH), |path| vec![path]),
         collections: collections.map_or_else(
-            || or(config.collections_path(), &["~/.ansible/collections", "/usr/share/ansible/collections"]),
+            || {
+                or(
+                    config.collections_path(),
+                    &["~/.ansible/collections", "/usr/share/ansible/collections"],
+                )
+            },
             |path| vec![path],
         ),
     }
 }
 
 /// Reads requirements files. Returns their requirements and the path of their lock file.
-pub(crate) fn read_files(files: &[PathBuf]) -> Result<(Vec<Requirement>, PathBuf), Vec<Diagnostic>> {
-    let found = if files.is_empty() { requirements::usual_files(Path::new("")) } else { files.to_vec() };
+pub(crate) fn read_files(
+    files: &[PathBuf],
+) -> Result<(Vec<Requirement>, PathBuf), Vec<Diagnostic>> {
+    let found =
+        if files.is_empty() { requirements::usual_files(Path::new("")) } else { files.to_vec() };
     let Some(first) = found.first() else {
-        let error = Diagnostic::new(Fault::Usage, "there is no `requirements.yml` here, in `roles` or in `collections`");
+        let error = Diagnostic::new(
+            Fault::Usage,
+            "there is no `requirements.yml` here, in `roles` or in `collections`",
+        );
         return Err(vec![
             error.hint("name the file with `-r FILE`; `engine galaxy collection install NAME` installs something without one"),
         ]);
@@ -216,12 +266,18 @@ impl Install {
         let lock = Lock::read(&path)?;
         if self.locked {
             let missing = match &lock {
-                Some(lock) => lock.covers(&wanted, self.pre).err().map(|what| format!("`{}` does not have the {what}", path.display())),
+                Some(lock) => lock
+                    .covers(&wanted, self.pre)
+                    .err()
+                    .map(|what| format!("`{}` does not have the {what}", path.display())),
                 None => Some(format!("there is no `{}`", path.display())),
             };
             if let Some(missing) = missing {
-                let error = Diagnostic::input(missing).note("`--locked` installs only what the lock file says");
-                return Err(vec![error.hint("run `engine install` where you develop, and commit the lock file")]);
+                let error = Diagnostic::input(missing)
+                    .note("`--locked` installs only what the lock file says");
+                return Err(vec![
+                    error.hint("run `engine install` where you develop, and commit the lock file"),
+                ]);
             }
         }
         let before = lock.clone().unwrap_or_default();
@@ -256,11 +312,17 @@ impl Install {
     fn show(&self, installer: &Installer<'_>, packages: &[Package]) -> Result<u8, Box<Diagnostic>> {
         let (mut text, paint) = (String::new(), Paint::stdout());
         for package in packages {
-            let there = installed(package.kind, &installer.places.target(package.kind)?, &package.locked.name);
+            let there = installed(
+                package.kind,
+                &installer.places.target(package.kind)?,
+                &package.locked.name,
+            );
             let version = package.locked.version.clone().unwrap_or_default();
             let outcome = match there {
                 Some(there)
-                    if there.is(&package.locked) || (package.locked.content.is_none() && there.version.as_ref() == Some(&version)) =>
+                    if there.is(&package.locked)
+                        || (package.locked.content.is_none()
+                            && there.version.as_ref() == Some(&version)) =>
                 {
                     Outcome::Kept
                 }
@@ -276,27 +338,44 @@ impl Install {
 
 /// Formats the line for a package that is new (`+`) or replaced (`~`); empty for one that is kept.
 fn change(package: &Package, outcome: &Outcome, paint: Paint) -> String {
-    let (name, version) = (line(&package.locked.name), line(package.locked.version.as_deref().unwrap_or_default()));
+    let (name, version) =
+        (line(&package.locked.name), line(package.locked.version.as_deref().unwrap_or_default()));
     let what = package.kind.word();
     match outcome {
         Outcome::Kept => String::new(),
-        Outcome::New => format!("{} {what} {name} {version}", paint.green("+")).trim_end().to_owned() + "\n",
-        Outcome::Replaced(before) if *before == version => format!("{} {what} {name} {version}, with other files\n", paint.yellow("~")),
-        Outcome::Replaced(before) => format!("{} {what} {name} {} -> {version}\n", paint.yellow("~"), line(before)),
+        Outcome::New => {
+            format!("{} {what} {name} {version}", paint.green("+")).trim_end().to_owned() + "\n"
+        }
+        Outcome::Replaced(before) if *before == version => {
+            format!("{} {what} {name} {version}, with other files\n", paint.yellow("~"))
+        }
+        Outcome::Replaced(before) => {
+            format!("{} {what} {name} {} -> {version}\n", paint.yellow("~"), line(before))
+        }
     }
 }
 
 /// Summarises what was installed and how the lock file changed.
 fn summary(done: &[Put], before: &Lock, after: &Lock, path: &Path) -> String {
     let paint = Paint::stdout();
-    let mut text: String = done.iter().map(|one| change(&one.package, &one.outcome, paint)).collect();
+    let mut text: String =
+        done.iter().map(|one| change(&one.package, &one.outcome, paint)).collect();
     let count = |is: fn(&Outcome) -> bool| done.iter().filter(|one| is(&one.outcome)).count();
     let changed = count(|outcome| *outcome != Outcome::Kept);
-    let locked = if before == after { String::new() } else { format!("; `{}` is written", path.display()) };
+    let locked =
+        if before == after { String::new() } else { format!("; `{}` is written", path.display()) };
     text.push_str(&format!("{changed} installed, {} unchanged{locked}\n", done.len() - changed));
     for kind in [Kind::Collection, Kind::Role] {
-        for gone in before.entries(kind).iter().filter(|old| !after.entries(kind).iter().any(|new| new.name == old.name)) {
-            text.push_str(&paint.dim(&format!("the {} {} is not needed any more\n", kind.word(), line(&gone.name))));
+        for gone in before
+            .entries(kind)
+            .iter()
+            .filter(|old| !after.entries(kind).iter().any(|new| new.name == old.name))
+        {
+            text.push_str(&paint.dim(&format!(
+                "the {} {} is not needed any more\n",
+                kind.word(),
+                line(&gone.name)
+            )));
         }
     }
     text
@@ -310,7 +389,10 @@ impl Progress {
         if !std::io::stderr().is_terminal() {
             return Progress(None);
         }
-        let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::term_like_with_hz(Box::new(Screen::default()), 20));
+        let bar = ProgressBar::with_draw_target(
+            None,
+            ProgressDrawTarget::term_like_with_hz(Box::new(Screen::default()), 20),
+        );
         if let Ok(style) = ProgressStyle::with_template("{spinner} {pos} fetched, {wide_msg}") {
             bar.set_style(style);
         }

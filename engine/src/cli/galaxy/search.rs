@@ -91,7 +91,11 @@ impl SearchRoles {
             platforms: self.platforms.clone(),
             tags: self.galaxy_tags.clone(),
         };
-        if search.words.is_empty() && search.author.is_none() && search.platforms.is_none() && search.tags.is_none() {
+        if search.words.is_empty()
+            && search.author.is_none()
+            && search.platforms.is_none()
+            && search.tags.is_none()
+        {
             let what = "Invalid query. At least one search term, platform, galaxy tag or author must be provided.";
             return Err(vec![Diagnostic::new(Fault::Usage, what)]);
         }
@@ -125,8 +129,11 @@ impl Info {
             if !self.offline
                 && let Some(Json::Object(role)) = first(&self.servers)?.describe_role(name)?
             {
-                let plain = role.iter().filter(|(_, value)| !value.is_object() && !value.is_array());
-                told.extend(plain.map(|(key, value)| (key.clone(), value.as_str().map_or_else(|| value.to_string(), str::to_owned))));
+                let plain =
+                    role.iter().filter(|(_, value)| !value.is_object() && !value.is_array());
+                told.extend(plain.map(|(key, value)| {
+                    (key.clone(), value.as_str().map_or_else(|| value.to_string(), str::to_owned))
+                }));
             }
             if let Some(there) = &there {
                 told.push(("installed_version".into(), there.version.clone().unwrap_or_default()));
@@ -137,7 +144,10 @@ impl Info {
                 continue;
             }
             told.sort();
-            let rows: String = told.iter().map(|(key, value)| format!("\t{}: {}\n", line(key), line(value))).collect();
+            let rows: String = told
+                .iter()
+                .map(|(key, value)| format!("\t{}: {}\n", line(key), line(value)))
+                .collect();
             print(&format!("\nRole: {}\n{rows}", line(name)));
         }
         Ok(EXIT_DONE)
@@ -149,10 +159,17 @@ impl Import {
         let api = first(&self.servers)?;
         let begun = match self.status {
             true => api.imports(&ImportQuery::Of(&self.user, &self.repository))?,
-            false => api.import_role(&self.user, &self.repository, self.branch.as_deref(), self.role_name.as_deref())?,
+            false => api.import_role(
+                &self.user,
+                &self.repository,
+                self.branch.as_deref(),
+                self.role_name.as_deref(),
+            )?,
         };
-        let number =
-            begun.first().and_then(|import| import["id"].as_u64()).ok_or_else(|| vec![Diagnostic::input("the server names no import")])?;
+        let number = begun
+            .first()
+            .and_then(|import| import["id"].as_u64())
+            .ok_or_else(|| vec![Diagnostic::input("the server names no import")])?;
         if !self.status {
             print(&format!("Successfully submitted import request {number}\n"));
         }
@@ -161,10 +178,15 @@ impl Import {
         }
         let mut told = 0;
         loop {
-            let import = api.imports(&ImportQuery::Number(number))?.into_iter().next().unwrap_or_default();
-            let messages = import["summary_fields"]["task_messages"].as_array().cloned().unwrap_or_default();
+            let import =
+                api.imports(&ImportQuery::Number(number))?.into_iter().next().unwrap_or_default();
+            let messages =
+                import["summary_fields"]["task_messages"].as_array().cloned().unwrap_or_default();
             for message in messages.iter().skip(told) {
-                print(&format!("{}\n", lines(message["message_text"].as_str().unwrap_or_default())));
+                print(&format!(
+                    "{}\n",
+                    lines(message["message_text"].as_str().unwrap_or_default())
+                ));
             }
             told = told.max(messages.len());
             match import["state"].as_str().map(str::to_uppercase).as_deref() {

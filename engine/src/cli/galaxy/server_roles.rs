@@ -58,23 +58,46 @@ impl Setup {
                 print("No integrations found.\n");
                 return Ok(EXIT_DONE);
             }
-            let mut out = "\nID         Source     Repo\n---------- ---------- ----------\n".to_owned();
+            let mut out =
+                "\nID         Source     Repo\n---------- ---------- ----------\n".to_owned();
             for one in &all {
-                let text = |name: &str| one[name].as_str().map_or_else(|| one[name].to_string(), |text| line(text).into_owned());
-                let _ = writeln!(out, "{:<10} {:<10} {}/{}", text("id"), text("source"), text("github_user"), text("github_repo"));
+                let text = |name: &str| {
+                    one[name]
+                        .as_str()
+                        .map_or_else(|| one[name].to_string(), |text| line(text).into_owned())
+                };
+                let _ = writeln!(
+                    out,
+                    "{:<10} {:<10} {}/{}",
+                    text("id"),
+                    text("source"),
+                    text("github_user"),
+                    text("github_repo")
+                );
             }
             print(&out);
         } else if let Some(number) = self.remove {
             api.remove_integration(number)?;
             print("Secret removed. Integrations using this secret will not longer work.\n");
         } else {
-            let (Some(source), Some(user), Some(repository), Some(secret)) = (&self.source, &self.user, &self.repository, &self.secret)
+            let (Some(source), Some(user), Some(repository), Some(secret)) =
+                (&self.source, &self.user, &self.repository, &self.secret)
             else {
-                let error = Diagnostic::new(Fault::Usage, "`setup` needs a source, a user, a repository and a secret");
-                return Err(vec![error.hint("`--list` shows what is set up, and `--remove NUMBER` removes it")]);
+                let error = Diagnostic::new(
+                    Fault::Usage,
+                    "`setup` needs a source, a user, a repository and a secret",
+                );
+                return Err(vec![
+                    error.hint("`--list` shows what is set up, and `--remove NUMBER` removes it"),
+                ]);
             };
             api.add_integration(source, user, repository, secret)?;
-            print(&format!("Added integration for {} {}/{}\n", line(source), line(user), line(repository)));
+            print(&format!(
+                "Added integration for {} {}/{}\n",
+                line(source),
+                line(user),
+                line(repository)
+            ));
         }
         Ok(EXIT_DONE)
     }
@@ -84,10 +107,16 @@ impl Delete {
     pub(super) fn run(&self) -> Done {
         let removed = first(&self.servers)?.remove_role(&self.user, &self.repository)?;
         if removed.is_empty() {
-            let error = Diagnostic::input(format!("the server has no role of {}/{}", self.user, self.repository));
-            return Err(vec![error.hint("`ansible-galaxy role remove NAME` removes an installed one")]);
+            let error = Diagnostic::input(format!(
+                "the server has no role of {}/{}",
+                self.user, self.repository
+            ));
+            return Err(vec![
+                error.hint("`ansible-galaxy role remove NAME` removes an installed one"),
+            ]);
         }
-        let names: String = removed.iter().map(|name| format!("Removed role {}\n", line(name))).collect();
+        let names: String =
+            removed.iter().map(|name| format!("Removed role {}\n", line(name))).collect();
         print(&names);
         Ok(EXIT_DONE)
     }

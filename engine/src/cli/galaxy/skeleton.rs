@@ -21,8 +21,10 @@ pub(super) struct Variables(HashMap<String, Binding>);
 impl Variables {
     /// Combines the default variables `usual` with those of the `-e` options, which override them.
     pub(super) fn new(usual: &[(&str, Value)], extra: &[String]) -> Result<Variables> {
-        let mut all: HashMap<String, Binding> =
-            usual.iter().map(|(name, value)| ((*name).to_owned(), Binding::Value(value.clone()))).collect();
+        let mut all: HashMap<String, Binding> = usual
+            .iter()
+            .map(|(name, value)| ((*name).to_owned(), Binding::Value(value.clone())))
+            .collect();
         for option in extra {
             all.extend(crate::vars::extra_vars(option, &Vault::default())?);
         }
@@ -55,20 +57,31 @@ impl Skeleton {
     /// configuration, or `None` if neither sets one.
     pub(super) fn wanted(kind: &str, given: Option<&Path>) -> Result<Option<Skeleton>> {
         let config = Config::read();
-        let (variable, key) = (format!("ANSIBLE_GALAXY_{}_SKELETON", kind.to_uppercase()), format!("{kind}_skeleton"));
+        let (variable, key) = (
+            format!("ANSIBLE_GALAXY_{}_SKELETON", kind.to_uppercase()),
+            format!("{kind}_skeleton"),
+        );
         let configured = || config.paths(&variable, "galaxy", &key).into_iter().next();
-        let Some(folder) = given.map(Path::to_path_buf).or_else(configured) else { return Ok(None) };
+        let Some(folder) = given.map(Path::to_path_buf).or_else(configured) else {
+            return Ok(None);
+        };
         if !folder.is_dir() {
             let error = Diagnostic::input(format!("there is no skeleton `{}`", folder.display()));
-            return Err(Box::new(error.said(format!("- the skeleton path '{}' does not exist, cannot init {kind}", folder.display()))));
+            return Err(Box::new(error.said(format!(
+                "- the skeleton path '{}' does not exist, cannot init {kind}",
+                folder.display()
+            ))));
         }
-        let mut patterns = config.list(&format!("{variable}_IGNORE"), "galaxy", &format!("{key}_ignore"));
+        let mut patterns =
+            config.list(&format!("{variable}_IGNORE"), "galaxy", &format!("{key}_ignore"));
         if patterns.is_empty() {
             patterns = DEFAULT_IGNORE_PATTERNS.map(str::to_owned).to_vec();
         }
         let compiled = patterns.iter().map(|pattern| {
             Pattern::at_start(pattern, Flags::default()).map_err(|error| {
-                let wrong = Diagnostic::input(format!("`{key}_ignore` has `{pattern}`, which is no regular expression"));
+                let wrong = Diagnostic::input(format!(
+                    "`{key}_ignore` has `{pattern}`, which is no regular expression"
+                ));
                 Box::new(wrong.note(error))
             })
         });
@@ -86,13 +99,24 @@ impl Skeleton {
 
     /// Recursively copies the skeleton's subdirectory `inner` to the same path below `to`,
     /// rendering templates and skipping ignored names.
-    fn copy_folder(&self, inner: &Path, to: &Path, templates: &Templates, scope: &Arc<dyn Scope>) -> Result<()> {
+    fn copy_folder(
+        &self,
+        inner: &Path,
+        to: &Path,
+        templates: &Templates,
+        scope: &Arc<dyn Scope>,
+    ) -> Result<()> {
         let from = self.folder.join(inner);
         let failed = |error: std::io::Error| {
-            Box::new(Diagnostic::input(format!("`{}` cannot be copied to `{}`: {error}", from.display(), to.display())))
+            Box::new(Diagnostic::input(format!(
+                "`{}` cannot be copied to `{}`: {error}",
+                from.display(),
+                to.display()
+            )))
         };
         fs::create_dir_all(to.join(inner)).map_err(failed)?;
-        let mut names: Vec<_> = fs::read_dir(&from).map_err(failed)?.flatten().map(|entry| entry.file_name()).collect();
+        let mut names: Vec<_> =
+            fs::read_dir(&from).map_err(failed)?.flatten().map(|entry| entry.file_name()).collect();
         names.sort();
         for name in names {
             let path = inner.join(&name);
@@ -108,8 +132,14 @@ impl Skeleton {
             } else if source.is_dir() {
                 self.copy_folder(&path, to, templates, scope)?;
             } else if let Some(target) = rendered_path(&path).map(|plain| to.join(plain)) {
-                let text = templates.file(&Source::read(&source)?, &[("keep_trailing_newline", "true".into())], scope);
-                let text = text.map_err(|error| error.note(format!("the skeleton has it in `{}`", source.display())))?;
+                let text = templates.file(
+                    &Source::read(&source)?,
+                    &[("keep_trailing_newline", "true".into())],
+                    scope,
+                );
+                let text = text.map_err(|error| {
+                    error.note(format!("the skeleton has it in `{}`", source.display()))
+                })?;
                 fs::write(target, text.to_string()).map_err(failed)?;
             } else {
                 fs::copy(&source, &target).map_err(failed)?;
@@ -124,8 +154,11 @@ impl Skeleton {
 fn rendered_path(path: &Path) -> Option<PathBuf> {
     let parts: Vec<_> = path.iter().collect();
     let is_of_role = parts.first().is_some_and(|part| *part == "templates")
-        || parts.first().is_some_and(|part| *part == "roles") && parts.get(2).is_some_and(|part| *part == "templates");
-    path.extension().filter(|ending| *ending == "j2" && !is_of_role).map(|_| path.with_extension(""))
+        || parts.first().is_some_and(|part| *part == "roles")
+            && parts.get(2).is_some_and(|part| *part == "templates");
+    path.extension()
+        .filter(|ending| *ending == "j2" && !is_of_role)
+        .map(|_| path.with_extension(""))
 }
 
 /// Returns the default variables for a role skeleton, as Ansible documents them.
@@ -177,6 +210,9 @@ mod tests {
         let of = |path: &str| rendered_path(Path::new(path)).map(|path| path.display().to_string());
         assert_eq!(of("README.md.j2").as_deref(), Some("README.md"));
         assert_eq!(of("tests/templates/x.j2").as_deref(), Some("tests/templates/x"));
-        assert_eq!([of("templates/a.conf.j2"), of("roles/web/templates/a.j2"), of("files/x")], [None, None, None]);
+        assert_eq!(
+            [of("templates/a.conf.j2"), of("roles/web/templates/a.j2"), of("files/x")],
+            [None, None, None]
+        );
     }
 }

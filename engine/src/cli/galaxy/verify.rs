@@ -40,22 +40,41 @@ pub(super) struct Verify {
 impl Verify {
     pub(super) fn run(&self) -> Done {
         let (wanted, _) = wanted(Kind::Collection, &self.names, self.file.as_deref())?;
-        let mut folders: Vec<PathBuf> =
-            self.collections_path.iter().flat_map(|paths| std::env::split_paths(paths).collect::<Vec<_>>()).collect();
+        let mut folders: Vec<PathBuf> = self
+            .collections_path
+            .iter()
+            .flat_map(|paths| std::env::split_paths(paths).collect::<Vec<_>>())
+            .collect();
         folders.extend(places(&Config::read(), None, None).collections);
         let mut is_whole = true;
-        for name in wanted.iter().filter(|one| one.kind == Kind::Collection).filter_map(|one| one.name.as_deref()) {
+        for name in wanted
+            .iter()
+            .filter(|one| one.kind == Kind::Collection)
+            .filter_map(|one| one.name.as_deref())
+        {
             let changed = self.changed(name, &folders);
             match changed {
                 Ok((there, changed)) if changed.is_empty() => {
-                    let what = if self.offline { "are internally consistent with its manifest" } else { "match the remote collection" };
+                    let what = if self.offline {
+                        "are internally consistent with its manifest"
+                    } else {
+                        "match the remote collection"
+                    };
                     let version = there.version.unwrap_or_default();
-                    print(&format!("Successfully verified that checksums for '{}:{}' {what}.\n", line(name), line(&version)));
+                    print(&format!(
+                        "Successfully verified that checksums for '{}:{}' {what}.\n",
+                        line(name),
+                        line(&version)
+                    ));
                 }
                 Ok((_, changed)) => {
                     is_whole = false;
-                    let list: String = changed.iter().map(|path| format!("    {}\n", line(path))).collect();
-                    print(&format!("Collection {} contains modified content in the following files:\n{list}", line(name)));
+                    let list: String =
+                        changed.iter().map(|path| format!("    {}\n", line(path))).collect();
+                    print(&format!(
+                        "Collection {} contains modified content in the following files:\n{list}",
+                        line(name)
+                    ));
                 }
                 Err(errors) if self.ignore_errors => {
                     is_whole = false;
@@ -70,10 +89,20 @@ impl Verify {
     /// Returns an installed collection and the paths of its files that differ from the server's
     /// archive. With `--offline`, validates the collection against its own manifest instead and
     /// returns an empty list.
-    fn changed(&self, name: &str, folders: &[PathBuf]) -> Result<(Installed, Vec<String>), Vec<Diagnostic>> {
-        let inner =
-            |folder: &PathBuf| if folder.ends_with("ansible_collections") { folder.clone() } else { folder.join("ansible_collections") };
-        let there = folders.iter().find_map(|folder| installed(Kind::Collection, &inner(folder), name));
+    fn changed(
+        &self,
+        name: &str,
+        folders: &[PathBuf],
+    ) -> Result<(Installed, Vec<String>), Vec<Diagnostic>> {
+        let inner = |folder: &PathBuf| {
+            if folder.ends_with("ansible_collections") {
+                folder.clone()
+            } else {
+                folder.join("ansible_collections")
+            }
+        };
+        let there =
+            folders.iter().find_map(|folder| installed(Kind::Collection, &inner(folder), name));
         let there = there.ok_or_else(|| {
             let error = Diagnostic::input(format!("the collection `{name}` is not installed"));
             vec![error.note(format!("searched in: {}", language::files::listed(folders)))]
@@ -83,19 +112,33 @@ impl Verify {
                 "the collection `{name}` has no `MANIFEST.json`: nobody can say what it should be"
             ))]);
         };
-        let failed = |error: std::io::Error| vec![*language::files::unreadable(&there.path, &error)];
+        let failed =
+            |error: std::io::Error| vec![*language::files::unreadable(&there.path, &error)];
         if self.offline {
             let packed = pack(&files_below(&there.path, &|_| false).map_err(failed)?, &[])?;
-            let about = Locked { how: "dir".into(), source: there.path.display().to_string(), ..Locked::default() };
+            let about = Locked {
+                how: "dir".into(),
+                source: there.path.display().to_string(),
+                ..Locked::default()
+            };
             Package::collection(about, packed.into())?;
             return Ok((there, Vec::new()));
         }
         let exact = of_word(Kind::Collection, &format!("{name}:=={version}"))?;
-        let wishes = Wishes { servers: self.servers.clone(), force: true, no_dependencies: true, ..Wishes::default() };
+        let wishes = Wishes {
+            servers: self.servers.clone(),
+            force: true,
+            no_dependencies: true,
+            ..Wishes::default()
+        };
         let expected = wishes.installer(|installer| {
             let mut packages = installer.resolve(std::slice::from_ref(&exact))?;
             installer.load(&mut packages, &[])?;
-            Ok(packages.into_iter().find_map(|package| package.content).map(|content| content.tree).unwrap_or_default())
+            Ok(packages
+                .into_iter()
+                .find_map(|package| package.content)
+                .map(|content| content.tree)
+                .unwrap_or_default())
         })?;
         let changed = differences(&expected, &there.path).map_err(failed)?;
         Ok((there, changed))
@@ -106,5 +149,9 @@ impl Verify {
 fn differences(expected: &Tree, folder: &Path) -> std::io::Result<Vec<String>> {
     let there = Tree::of_folder(folder)?;
     let paths: BTreeSet<&String> = expected.entries.keys().chain(there.entries.keys()).collect();
-    Ok(paths.into_iter().filter(|path| expected.entries.get(*path) != there.entries.get(*path)).cloned().collect())
+    Ok(paths
+        .into_iter()
+        .filter(|path| expected.entries.get(*path) != there.entries.get(*path))
+        .cloned()
+        .collect())
 }

@@ -18,13 +18,14 @@ use std::path::{Path, PathBuf};
 
 /// Check playbooks and roles for errors, without connecting to hosts.
 ///
-/// Checks syntax, modules and their arguments, and references to handlers, roles and files. If an inventory is given, also reports
-/// undefined variables.
+/// Checks syntax, modules and their arguments, and references to handlers, roles and files. If an
+/// inventory is given, also reports undefined variables.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Check {
     /// Playbooks, task files or role directories to check [default: site.yaml]
     paths: Vec<PathBuf>,
-    /// Extra variables to treat as defined: `name=value` pairs, inline YAML or JSON, or `@FILE` (repeatable)
+    /// Extra variables to treat as defined: `name=value` pairs, inline YAML or JSON, or `@FILE`
+    /// (repeatable)
     #[arg(short = 'e', long, value_name = "VARS")]
     extra_vars: Vec<String>,
     /// Output format
@@ -48,13 +49,23 @@ impl Check {
         let mut sources = inventory_sources(&self.hosts, &config);
         // A missing inventory is only a warning if it comes from the configuration, because a check
         // does not need one.
-        let away = sources.extract_if(.., |source| self.hosts.inventory.is_empty() && !Path::new(source).exists()).collect::<Vec<_>>();
-        let paths = if self.paths.is_empty() { vec![default_playbook(&sources)?] } else { found(&self.paths) };
+        let away = sources
+            .extract_if(.., |source| self.hosts.inventory.is_empty() && !Path::new(source).exists())
+            .collect::<Vec<_>>();
+        let paths = if self.paths.is_empty() {
+            vec![default_playbook(&sources)?]
+        } else {
+            found(&self.paths)
+        };
         if let Some(missing) = paths.iter().find(|path| !path.exists()) {
             return Err(vec![Diagnostic::input(format!("`{}` does not exist", missing.display()))]);
         }
         let vault = self.hosts.vault.open(&config)?;
-        let inventory = if sources.is_empty() { None } else { Some(Inventory::read_deferring(&sources, &config.reading(&vault))?) };
+        let inventory = if sources.is_empty() {
+            None
+        } else {
+            Some(Inventory::read_deferring(&sources, &config.reading(&vault))?)
+        };
         if let Some(inventory) = &inventory {
             match &self.hosts.limit {
                 Some(limit) => inventory.require_variables(&inventory.select(limit)?)?,
@@ -65,11 +76,13 @@ impl Check {
         for option in &self.extra_vars {
             given.extend(extra_vars(option, &vault)?.into_keys());
         }
-        let loader = Loader::new(config.paths("ANSIBLE_ROLES_PATH", "defaults", "roles_path")).decrypting(vault.clone());
-        let mut report = check(&paths, inventory.as_ref(), &given, &loader, &Templates::decrypting(vault));
+        let loader = Loader::new(config.paths("ANSIBLE_ROLES_PATH", "defaults", "roles_path"))
+            .decrypting(vault.clone());
+        let mut report =
+            check(&paths, inventory.as_ref(), &given, &loader, &Templates::decrypting(vault));
         for source in away {
-            let diagnostic =
-                Diagnostic::input(format!("the inventory `{source}` does not exist")).note("`ansible.cfg` or ANSIBLE_INVENTORY names it");
+            let diagnostic = Diagnostic::input(format!("the inventory `{source}` does not exist"))
+                .note("`ansible.cfg` or ANSIBLE_INVENTORY names it");
             report.findings.insert(0, Finding { weight: Severity::Warning, diagnostic });
         }
         match self.format {
@@ -85,20 +98,33 @@ fn print_report(report: &Report) {
     let colour = Paint::stdout().colour;
     for finding in &report.findings {
         print(&match finding.weight {
-            Severity::Error => language::diagnostic::render_all(std::slice::from_ref(&finding.diagnostic), colour),
+            Severity::Error => {
+                language::diagnostic::render_all(std::slice::from_ref(&finding.diagnostic), colour)
+            }
             Severity::Warning => finding.diagnostic.render_warning(colour),
         });
         print("\n");
     }
     if !report.wanted.is_empty() {
-        print(&format!("not defined here, so to be given by whoever uses this: {}\n", report.wanted.join(", ")));
+        print(&format!(
+            "not defined here, so to be given by whoever uses this: {}\n",
+            report.wanted.join(", ")
+        ));
     }
-    let counted = |number: usize, noun: &str| format!("{number} {noun}{}", if number == 1 { "" } else { "s" });
+    let counted = |number: usize, noun: &str| {
+        format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+    };
     let found = match (report.count(Severity::Error), report.count(Severity::Warning)) {
         (0, 0) => "nothing wrong".to_owned(),
-        (errors, warnings) => format!("{}, {}", counted(errors, "error"), counted(warnings, "warning")),
+        (errors, warnings) => {
+            format!("{}, {}", counted(errors, "error"), counted(warnings, "warning"))
+        }
     };
-    print(&format!("{} in {}: {found}\n", counted(report.tasks, "task"), counted(report.files, "file")));
+    print(&format!(
+        "{} in {}: {found}\n",
+        counted(report.tasks, "task"),
+        counted(report.files, "file")
+    ));
 }
 
 fn as_json(report: &Report) -> Value {

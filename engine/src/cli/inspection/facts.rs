@@ -15,7 +15,8 @@ pub(in crate::cli) struct Facts {
     /// Host pattern, such as `web` or `web:&production`
     #[arg(value_name = "PATTERN", default_value = "all")]
     pattern: String,
-    /// Show only facts whose names match, such as `ansible_memtotal_mb` or `ansible_*_mb` (repeatable)
+    /// Show only facts whose names match, such as `ansible_memtotal_mb` or `ansible_*_mb`
+    /// (repeatable)
     #[arg(long, value_name = "GLOB")]
     filter: Vec<String>,
     #[command(flatten, next_help_heading = "Inventory and vault options")]
@@ -31,11 +32,19 @@ impl Facts {
             "tasks": [{"name": "Gathering Facts", "setup": {"filter": self.filter}}],
         }]);
         // Use a single-task playbook, so that facts are gathered the same way as in any run.
-        let folder = tempfile::tempdir()
-            .map_err(|e| vec![language::diagnostic::Diagnostic::input("cannot make a temporary folder").note(e.to_string())])?;
+        let folder = tempfile::tempdir().map_err(|e| {
+            vec![
+                language::diagnostic::Diagnostic::input("cannot make a temporary folder")
+                    .note(e.to_string()),
+            ]
+        })?;
         let path = folder.path().join("facts.yaml");
-        std::fs::write(&path, text.to_string())
-            .map_err(|e| vec![language::diagnostic::Diagnostic::input("cannot write a temporary file").note(e.to_string())])?;
+        std::fs::write(&path, text.to_string()).map_err(|e| {
+            vec![
+                language::diagnostic::Diagnostic::input("cannot write a temporary file")
+                    .note(e.to_string()),
+            ]
+        })?;
         let playbook = PlaybookOptions { playbooks: vec![path], ..PlaybookOptions::default() };
         let session = Session::open(&self.hosts, &playbook, &self.connection, false)?;
         let (found, live) = (Arc::new(Found::default()), Arc::new(Live::new(0, true)));

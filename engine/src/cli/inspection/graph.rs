@@ -45,7 +45,8 @@ pub(in crate::cli) fn small(session: &Session) -> Option<String> {
 
 impl Graph {
     pub(in crate::cli) fn run(&self) -> Done {
-        let session = Session::open(&self.hosts, &self.playbook, &ConnectionOptions::default(), false)?;
+        let session =
+            Session::open(&self.hosts, &self.playbook, &ConnectionOptions::default(), false)?;
         let run = session.run(false, Arc::new(Observers(Vec::new())))?;
         let plays = run.graphs(&session.playbooks)?;
         let text = match self.format() {
@@ -55,8 +56,12 @@ impl Graph {
         };
         match &self.output {
             None => print(&text),
-            Some(path) => language::files::write::shared(path, text.as_bytes())
-                .map_err(|e| vec![Diagnostic::input(format!("cannot write `{}`", path.display())).note(e.to_string())])?,
+            Some(path) => language::files::write::shared(path, text.as_bytes()).map_err(|e| {
+                vec![
+                    Diagnostic::input(format!("cannot write `{}`", path.display()))
+                        .note(e.to_string()),
+                ]
+            })?,
         }
         Ok(EXIT_DONE)
     }

@@ -23,7 +23,8 @@ pub(in crate::cli) struct Show {
     /// Export the hosts in another tool's format
     #[arg(long, value_enum, conflicts_with_all = ["list", "host", "graph"])]
     format: Option<Format>,
-    /// Also load `group_vars` and `host_vars` from this directory [default: the `playbook_dir` setting, or the current directory]
+    /// Also load `group_vars` and `host_vars` from this directory [default: the `playbook_dir`
+    /// setting, or the current directory]
     #[arg(long, value_name = "DIR")]
     playbook_dir: Option<PathBuf>,
     #[command(flatten, next_help_heading = "Inventory and vault options")]
@@ -32,7 +33,8 @@ pub(in crate::cli) struct Show {
 
 impl Show {
     pub(in crate::cli) fn run(&self) -> Done {
-        let inventory = inventory_of(&self.hosts)?.beside_dir(&base_folder(self.playbook_dir.as_deref()))?;
+        let inventory =
+            inventory_of(&self.hosts)?.beside_dir(&base_folder(self.playbook_dir.as_deref()))?;
         match &self.host {
             _ if self.format.is_some() => inventory.require_all_variables()?,
             _ if self.graph => {}
@@ -58,7 +60,9 @@ impl Show {
             Some(host) => {
                 if !inventory.hosts.contains_key(host.as_str()) {
                     let error = Diagnostic::input(format!("the inventory has no host `{host}`"));
-                    return Err(vec![error.nearest(host, inventory.hosts.keys().map(String::as_str))]);
+                    return Err(vec![
+                        error.nearest(host, inventory.hosts.keys().map(String::as_str)),
+                    ]);
                 }
                 inventory.raw_variables(host, None).to_json()
             }

@@ -18,8 +18,15 @@ pub(super) fn page(module: &Value) -> String {
     rows(arguments, "", &mut out);
     let examples = module["examples"].as_array().map(Vec::as_slice).unwrap_or_default();
     if !examples.is_empty() {
-        let tasks: Vec<Value> = examples.iter().map(|arguments| serde_json::json!({ text("name"): arguments })).collect();
-        let _ = write!(out, "\n## Examples\n\n```yaml\n{}```\n", serde_yaml::to_string(&tasks).unwrap_or_default());
+        let tasks: Vec<Value> = examples
+            .iter()
+            .map(|arguments| serde_json::json!({ text("name"): arguments }))
+            .collect();
+        let _ = write!(
+            out,
+            "\n## Examples\n\n```yaml\n{}```\n",
+            serde_yaml::to_string(&tasks).unwrap_or_default()
+        );
     }
     out
 }
@@ -42,7 +49,12 @@ fn rows(arguments: &[Value], path: &str, out: &mut String) {
         };
         let choices = words(&argument["choices"]);
         let choices = if choices.is_empty() { choices } else { format!(" One of {choices}.") };
-        let _ = writeln!(out, "| {names} | {} | {default} | {}{choices} |", cell(text("type")), cell(text("description")));
+        let _ = writeln!(
+            out,
+            "| {names} | {} | {default} | {}{choices} |",
+            cell(text("type")),
+            cell(text("description"))
+        );
         rows(argument["options"].as_array().map_or(&[], Vec::as_slice), &format!("{name}."), out);
     }
 }
@@ -92,6 +104,9 @@ mod tests {
         ] {
             assert!(page.lines().any(|l| l == line), "{line}\n{page}");
         }
-        assert_eq!(index([("x", "Does it.".to_string())].into_iter()).lines().last(), Some("| [x](x.md) | Does it. |"));
+        assert_eq!(
+            index([("x", "Does it.".to_string())].into_iter()).lines().last(),
+            Some("| [x](x.md) | Does it. |")
+        );
     }
 }

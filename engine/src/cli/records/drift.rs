@@ -24,10 +24,12 @@ const MAX_NAMED_TASKS: usize = 5;
 
 /// Detect changes made to hosts since the last apply.
 ///
-/// No playbook is needed: each host records the state in which `engine apply` left its resources. This command shows each difference as the
-/// change that would correct it, along with the run that last set the resource. It also lists handlers that were notified and have not run.
+/// No playbook is needed: each host records the state in which `engine apply` left its resources.
+/// This command shows each difference as the change that would correct it, along with the run that
+/// last set the resource. It also lists handlers that were notified and have not run.
 ///
-/// Tasks that cannot be checked without their playbook are listed. To check them, run `engine plan`.
+/// Tasks that cannot be checked without their playbook are listed. To check them, run
+/// `engine plan`.
 ///
 /// Exits with code 2 if any resource has drifted or a handler is pending.
 #[derive(Debug, clap::Args)]
@@ -38,7 +40,8 @@ pub(in crate::cli) struct Drift {
     /// Check only resources declared by this project
     #[arg(long, value_name = "NAME")]
     project: Option<String>,
-    /// Ignore resources by kind and name, such as `file /etc/motd`; `*` and `?` are wildcards (repeatable)
+    /// Ignore resources by kind and name, such as `file /etc/motd`; `*` and `?` are wildcards
+    /// (repeatable)
     #[arg(long, value_name = "KIND NAME")]
     ignore: Vec<Named>,
     /// Read `--ignore` rules from a file, one per line; lines starting with `#` are comments
@@ -74,7 +77,8 @@ impl Drift {
         let ignored = self.ignored()?;
         let session = Session::without_playbook(&self.hosts, &self.connection)?;
         let hosts = session.some_selected(&self.pattern)?;
-        let (recorder, live) = (Arc::new(Recorder::default()), Arc::new(Live::new(session.verbosity, true)));
+        let (recorder, live) =
+            (Arc::new(Recorder::default()), Arc::new(Live::new(session.verbosity, true)));
         let run = session.run(false, Arc::new(Observers(vec![recorder.clone(), live.clone()])))?;
         let gaps = runtime()?.block_on(async {
             let gaps = run.check_drift(&hosts, self.project.as_deref(), &ignored).await;
@@ -85,10 +89,17 @@ impl Drift {
         match self.format {
             Format::Text => {
                 let found = without_partly_checked(&plan, &gaps);
-                let (changes, bare) = (text::found(&found, Paint::stdout()), text::found(&found, Paint { colour: false }));
+                let (changes, bare) = (
+                    text::found(&found, Paint::stdout()),
+                    text::found(&found, Paint { colour: false }),
+                );
                 let shows_lines = bare.lines().any(|line| line.trim_start().starts_with('-'));
                 let unchecked = unchecked_tasks(&gaps.unchecked, session.verbosity > 0);
-                print(&format!("{changes}{}{}\n{unchecked}", self.unknown_hosts(unanswered), summary(&plan, &gaps, shows_lines)));
+                print(&format!(
+                    "{changes}{}{}\n{unchecked}",
+                    self.unknown_hosts(unanswered),
+                    summary(&plan, &gaps, shows_lines)
+                ));
             }
             Format::Json => {
                 print_json(&Json { plan: only_drift(&plan), unchecked: &gaps.unchecked });
@@ -98,27 +109,42 @@ impl Drift {
         tell(&live.failures());
         Ok(match code(&run) {
             EXIT_DONE if plan.totals().any() => EXIT_PENDING,
-            EXIT_DONE if unanswered.iter().any(|one| one.why == UnknownDriftReason::Unread) => EXIT_FAILED,
+            EXIT_DONE if unanswered.iter().any(|one| one.why == UnknownDriftReason::Unread) => {
+                EXIT_FAILED
+            }
             code => code,
         })
     }
 
-    /// Returns a paragraph that names the hosts to which nothing was applied, or an empty string. Warnings report other reasons.
+    /// Returns a paragraph that names the hosts to which nothing was applied, or an empty string.
+    /// Warnings report other reasons.
     fn unknown_hosts(&self, unknown: &[UnknownDrift]) -> String {
         let hosts = unknown.iter().filter(|one| one.why == UnknownDriftReason::NothingApplied);
         let hosts: Vec<&str> = hosts.map(|one| one.host.as_str()).collect();
-        let reason =
-            self.project.as_ref().map_or("nothing was applied there".into(), |name| format!("the project {name} was never applied there"));
-        if hosts.is_empty() { String::new() } else { format!("nothing is known of {}: {}\n\n", text::names(&hosts), line(&reason)) }
+        let reason = self.project.as_ref().map_or("nothing was applied there".into(), |name| {
+            format!("the project {name} was never applied there")
+        });
+        if hosts.is_empty() {
+            String::new()
+        } else {
+            format!("nothing is known of {}: {}\n\n", text::names(&hosts), line(&reason))
+        }
     }
 
     /// Returns the rules of `--ignore`, and those read from `--ignore-file`.
     fn ignored(&self) -> Result<Vec<Named>, Vec<Diagnostic>> {
         let mut rules = self.ignore.clone();
         let Some(file) = &self.ignore_file else { return Ok(rules) };
-        let text = std::fs::read_to_string(file).map_err(|e| vec![*language::files::unreadable(file, &e)])?;
-        for (number, line) in text.lines().enumerate().filter(|(_, line)| !line.trim().is_empty() && !line.starts_with('#')) {
-            let wrong = |why: String| vec![Diagnostic::input(why).note(format!("{}:{}", file.display(), number + 1))];
+        let text = std::fs::read_to_string(file)
+            .map_err(|e| vec![*language::files::unreadable(file, &e)])?;
+        for (number, line) in text
+            .lines()
+            .enumerate()
+            .filter(|(_, line)| !line.trim().is_empty() && !line.starts_with('#'))
+        {
+            let wrong = |why: String| {
+                vec![Diagnostic::input(why).note(format!("{}:{}", file.display(), number + 1))]
+            };
             rules.push(line.parse().map_err(wrong)?);
         }
         Ok(rules)
@@ -129,7 +155,9 @@ impl Drift {
 fn only_drift(plan: &Plan) -> Plan {
     let mut plan = plan.clone();
     for play in &mut plan.plays {
-        play.tasks.iter_mut().for_each(|task| task.hosts.retain(|_, row| !row.changes.is_empty() || row.failed));
+        play.tasks
+            .iter_mut()
+            .for_each(|task| task.hosts.retain(|_, row| !row.changes.is_empty() || row.failed));
         play.tasks.retain(|task| !task.hosts.is_empty());
     }
     plan
@@ -139,8 +167,13 @@ fn only_drift(plan: &Plan) -> Plan {
 /// misleading for them.
 fn without_partly_checked(plan: &Plan, gaps: &DriftGaps) -> Plan {
     let mut plan = plan.clone();
-    let unread = gaps.unknown_hosts.iter().filter(|one| one.why == UnknownDriftReason::Unread).map(|one| one.host.as_str());
-    let mut hosts: HashSet<&str> = unread.chain(gaps.unchecked.iter().map(|one| one.host.as_str())).collect();
+    let unread = gaps
+        .unknown_hosts
+        .iter()
+        .filter(|one| one.why == UnknownDriftReason::Unread)
+        .map(|one| one.host.as_str());
+    let mut hosts: HashSet<&str> =
+        unread.chain(gaps.unchecked.iter().map(|one| one.host.as_str())).collect();
     hosts.retain(|host| plan.of_host(host).all(|(_, row)| !row.says_anything()));
     plan.plays.iter_mut().for_each(|play| play.hosts.retain(|host| !hosts.contains(host.as_str())));
     plan
@@ -150,19 +183,35 @@ fn without_partly_checked(plan: &Plan, gaps: &DriftGaps) -> Plan {
 fn summary(plan: &Plan, gaps: &DriftGaps, shows_lines: bool) -> String {
     let unknown = &gaps.unknown_hosts;
     let changes = |host| plan.of_host(host).flat_map(|(_, row)| &row.changes);
-    let is_known = |host: &&str| plan.of_host(host).any(|(_, row)| !row.changes.is_empty()) || !unknown.iter().any(|one| one.host == *host);
+    let is_known = |host: &&str| {
+        plan.of_host(host).any(|(_, row)| !row.changes.is_empty())
+            || !unknown.iter().any(|one| one.host == *host)
+    };
     let hosts: Vec<&str> = plan.hosts().into_iter().filter(is_known).collect();
-    let resources_of =
-        |host| changes(host).filter(|change| change.kind != PENDING_HANDLER).map(|c| (&c.kind, &c.name)).collect::<HashSet<_>>().len();
+    let resources_of = |host| {
+        changes(host)
+            .filter(|change| change.kind != PENDING_HANDLER)
+            .map(|c| (&c.kind, &c.name))
+            .collect::<HashSet<_>>()
+            .len()
+    };
     let resources: usize = hosts.iter().map(|host| resources_of(host)).sum();
-    let handlers = hosts.iter().flat_map(|host| changes(host)).filter(|change| change.kind == PENDING_HANDLER).count();
+    let handlers = hosts
+        .iter()
+        .flat_map(|host| changes(host))
+        .filter(|change| change.kind == PENDING_HANDLER)
+        .count();
     let drifted_hosts = hosts.iter().filter(|host| changes(host).next().is_some()).count();
     let totals = plan.totals();
     // Hosts whose ledger could not be read are counted separately.
-    let failed =
-        (totals.failed + totals.unreachable).saturating_sub(unknown.iter().filter(|one| one.why == UnknownDriftReason::Failed).count());
+    let failed = (totals.failed + totals.unreachable)
+        .saturating_sub(unknown.iter().filter(|one| one.why == UnknownDriftReason::Failed).count());
     let found = [(resources, "resource"), (handlers, "pending handler")];
-    let found: Vec<String> = found.into_iter().filter(|(count, _)| *count > 0).map(|(count, noun)| counted(count, noun)).collect();
+    let found: Vec<String> = found
+        .into_iter()
+        .filter(|(count, _)| *count > 0)
+        .map(|(count, noun)| counted(count, noun))
+        .collect();
     let host_count = counted(hosts.len(), "host");
     let mut text = match (found.is_empty(), failed) {
         (true, 0) if hosts.is_empty() && !unknown.is_empty() => String::new(),
@@ -179,8 +228,11 @@ fn summary(plan: &Plan, gaps: &DriftGaps, shows_lines: bool) -> String {
         text += &format!(" {} could not be checked.", counted(failed, "task"));
     }
     if !found.is_empty() {
-        let legend = if shows_lines { "`-` is the current state, `+` the recorded one. " } else { "" };
-        text += &format!("\n{legend}To see more, plan the playbook. To correct it, apply the playbook.");
+        let legend =
+            if shows_lines { "`-` is the current state, `+` the recorded one. " } else { "" };
+        text += &format!(
+            "\n{legend}To see more, plan the playbook. To correct it, apply the playbook."
+        );
     }
     text
 }
@@ -198,8 +250,13 @@ fn unchecked_tasks(unchecked: &[Unchecked], lists_all: bool) -> String {
     }
     let limit = if lists_all { usize::MAX } else { MAX_NAMED_TASKS };
     let paragraph = |(reason, tasks): (&str, IndexSet<&str>)| {
-        let named: String = tasks.iter().take(limit).map(|task| format!("    {}\n", line(task))).collect();
-        let more = if tasks.len() > limit { format!("    and {} more (listed with `-v`)\n", tasks.len() - limit) } else { String::new() };
+        let named: String =
+            tasks.iter().take(limit).map(|task| format!("    {}\n", line(task))).collect();
+        let more = if tasks.len() > limit {
+            format!("    and {} more (listed with `-v`)\n", tasks.len() - limit)
+        } else {
+            String::new()
+        };
         format!("  {}:\n{named}{more}", line(reason))
     };
     format!(

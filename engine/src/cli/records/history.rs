@@ -18,9 +18,9 @@ use std::sync::Arc;
 
 /// Show past runs on each host, with their time and user.
 ///
-/// For each project, a host records the last 100 runs that changed something, failed, or applied a new commit. The history shows each
-/// run's project, its numbers of changed and failed tasks, whether it applied the whole project (no limit, no tags and no failures), and
-/// its git commit.
+/// For each project, a host records the last 100 runs that changed something, failed, or applied a
+/// new commit. The history shows each run's project, its numbers of changed and failed tasks,
+/// whether it applied the whole project (no limit, no tags and no failures), and its git commit.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct History {
     /// Host pattern, such as `web` or `web:&production`
@@ -70,7 +70,8 @@ impl History {
 /// run can appear in several users' ledgers and is returned once.
 fn runs<'a>(host: &str, kept: &'a [UserLedger]) -> Vec<(&'a Run, &'a HostRun)> {
     let all = kept.iter().flat_map(|kept| &kept.content.ledger.runs);
-    let mut runs: Vec<_> = all.filter_map(|run| Some((run, run.hosts.iter().find(|own| own.host == host)?))).collect();
+    let mut runs: Vec<_> =
+        all.filter_map(|run| Some((run, run.hosts.iter().find(|own| own.host == host)?))).collect();
     // The sort is stable, so runs in the same second keep their ledger order. IDs cannot break ties
     // because they end with a process ID.
     runs.sort_by_key(|(run, _)| &run.began);
@@ -83,32 +84,61 @@ fn commit_of<'a>(run: &Run, ledgers: &'a [UserLedger]) -> Option<&'a Commit> {
     ledgers.iter().find_map(|ledger| ledger.summary.commits.get(&run.id))
 }
 
-/// Formats the history of hosts as text, grouping hosts with the same runs. `all` adds the tasks that each run last applied.
+/// Formats the history of hosts as text, grouping hosts with the same runs. `all` adds the tasks
+/// that each run last applied.
 fn text(known: &[(String, Vec<UserLedger>)], paint: Paint, all: bool) -> String {
     let mut groups: IndexMap<String, Vec<&str>> = IndexMap::new();
     for (host, kept) in known {
         groups.entry(of_host(host, kept, paint, all)).or_default().push(host);
     }
-    groups.iter().fold(String::new(), |out, (runs, hosts)| format!("{out}{}\n{runs}", paint.bold(&text::names(hosts))))
+    groups.iter().fold(String::new(), |out, (runs, hosts)| {
+        format!("{out}{}\n{runs}", paint.bold(&text::names(hosts)))
+    })
 }
 
-/// Formats a host's runs, one line each. `all` adds below each run the resources and tasks that it was the last to apply.
+/// Formats a host's runs, one line each. `all` adds below each run the resources and tasks that it
+/// was the last to apply.
 fn of_host(host: &str, kept: &[UserLedger], paint: Paint, all: bool) -> String {
     let mut out = String::new();
     let rows = runs(host, kept);
     let width = rows.iter().map(|(run, _)| run.project.len()).max().unwrap_or(0);
     for (run, own) in &rows {
-        let changed = if own.changed > 0 { format!(" ({})", paint.yellow(&format!("{} changed", own.changed))) } else { String::new() };
+        let changed = if own.changed > 0 {
+            format!(" ({})", paint.yellow(&format!("{} changed", own.changed)))
+        } else {
+            String::new()
+        };
         let mut said = vec![format!("{} ok{changed}", own.ok)];
         said.extend((own.failed > 0).then(|| paint.red(&format!("{} failed", own.failed))));
         // A failure already implies that the run was incomplete.
         said.extend((!own.complete && own.failed == 0).then(|| paint.dim("in part")));
-        let commit = commit_of(run, kept).map(|commit| format!("  commit {}", line(&commit.to_string()))).unwrap_or_default();
-        let _ = writeln!(out, "  {}  {:width$}  {}  {}{commit}", line(&run.began), line(&run.project), line(&run.by), said.join(", "));
-        let tasks = kept.iter().flat_map(|kept| &kept.content.ledger.tasks).filter(|task| all && task.set == run.id && task.host == host);
+        let commit = commit_of(run, kept)
+            .map(|commit| format!("  commit {}", line(&commit.to_string())))
+            .unwrap_or_default();
+        let _ = writeln!(
+            out,
+            "  {}  {:width$}  {}  {}{commit}",
+            line(&run.began),
+            line(&run.project),
+            line(&run.by),
+            said.join(", ")
+        );
+        let tasks = kept
+            .iter()
+            .flat_map(|kept| &kept.content.ledger.tasks)
+            .filter(|task| all && task.set == run.id && task.host == host);
         for task in tasks {
-            let resources: Vec<String> = task.resources.iter().map(|resource| format!("{} {}", resource.kind, resource.name)).collect();
-            let _ = writeln!(out, "      {}  {}", line(&resources.join(", ")), paint.dim(&format!("# {}", line(&task.name))));
+            let resources: Vec<String> = task
+                .resources
+                .iter()
+                .map(|resource| format!("{} {}", resource.kind, resource.name))
+                .collect();
+            let _ = writeln!(
+                out,
+                "      {}  {}",
+                line(&resources.join(", ")),
+                paint.dim(&format!("# {}", line(&task.name)))
+            );
         }
     }
     if rows.is_empty() {

@@ -11,8 +11,8 @@ use std::sync::Arc;
 
 /// Rename or forget a project in the hosts' records.
 ///
-/// Hosts record each managed resource under the name of the project that declared it; `engine history` shows these names. These commands
-/// change only the records, not the resources.
+/// Hosts record each managed resource under the name of the project that declared it;
+/// `engine history` shows these names. These commands change only the records, not the resources.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Project {
     #[command(subcommand)]
@@ -26,7 +26,8 @@ enum What {
         /// Project name, as shown by `engine history`
         #[arg(value_name = "OLD")]
         project: String,
-        /// New name: the value you pass to `--project`, or the name that `engine history` shows for a later run
+        /// New name: the value you pass to `--project`, or the name that `engine history` shows for
+        /// a later run
         #[arg(value_name = "NEW")]
         to: String,
         #[command(flatten)]
@@ -70,8 +71,12 @@ impl Project {
                 Ok(0) => {}
                 Ok(count) => {
                     known = true;
-                    let what = if count == 1 { "1 task".to_owned() } else { format!("{count} tasks") };
-                    let done = to.map_or_else(|| "forgotten".to_owned(), |to| format!("now of {}", line(to)));
+                    let what =
+                        if count == 1 { "1 task".to_owned() } else { format!("{count} tasks") };
+                    let done = to.map_or_else(
+                        || "forgotten".to_owned(),
+                        |to| format!("now of {}", line(to)),
+                    );
                     print(&format!("{}: {what} of {}, {done}\n", line(&host), line(project)));
                 }
                 Err(error) => errors.push(*error),
@@ -82,7 +87,9 @@ impl Project {
         }
         if !known {
             let error = Diagnostic::new(Kind::Input, format!("no host knows a project {project}"));
-            return Err(vec![error.hint("`engine history` shows their names; add `-K` if becoming root takes a password")]);
+            return Err(vec![error.hint(
+                "`engine history` shows their names; add `-K` if becoming root takes a password",
+            )]);
         }
         Ok(EXIT_DONE)
     }

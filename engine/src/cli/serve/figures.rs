@@ -42,8 +42,15 @@ impl Figures {
         job.began = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
     }
 
-    /// Records a job's exit code and duration. `drifted` is the number of drifted resources by host, for a `drift` job.
-    pub(super) fn ends(&mut self, job: &str, code: u8, took: Duration, drifted: Option<BTreeMap<String, usize>>) {
+    /// Records a job's exit code and duration. `drifted` is the number of drifted resources by
+    /// host, for a `drift` job.
+    pub(super) fn ends(
+        &mut self,
+        job: &str,
+        code: u8,
+        took: Duration,
+        drifted: Option<BTreeMap<String, usize>>,
+    ) {
         let job = self.jobs.entry(job.to_owned()).or_default();
         *job.runs.entry(code).or_default() += 1;
         (job.running, job.took, job.last) = (false, took.as_secs_f64(), Some(code));
@@ -53,27 +60,61 @@ impl Figures {
     /// Renders all metrics in Prometheus's text exposition format.
     pub(super) fn text(&self) -> String {
         let mut out = String::new();
-        let mut family = |name: &str, kind: &str, help: &str, samples: &dyn Fn(&JobFigures) -> Samples| {
+        let mut family = |name: &str,
+                          kind: &str,
+                          help: &str,
+                          samples: &dyn Fn(&JobFigures) -> Samples| {
             let _ = writeln!(out, "# HELP {name} {help}\n# TYPE {name} {kind}");
             for (job, figures) in &self.jobs {
                 for (more, value) in samples(figures) {
-                    let _ = writeln!(out, "{name}{{job_name=\"{}\"{more}}} {value}", escape_label(job));
+                    let _ =
+                        writeln!(out, "{name}{{job_name=\"{}\"{more}}} {value}", escape_label(job));
                 }
             }
         };
         let one = |value: f64| vec![(String::new(), value)];
-        family("engine_job_runs_total", "counter", "How often a job has ended, by its exit code.", &|job| {
-            job.runs.iter().map(|(code, count)| (format!(",code=\"{code}\""), *count as f64)).collect()
+        family(
+            "engine_job_runs_total",
+            "counter",
+            "How often a job has ended, by its exit code.",
+            &|job| {
+                job.runs
+                    .iter()
+                    .map(|(code, count)| (format!(",code=\"{code}\""), *count as f64))
+                    .collect()
+            },
+        );
+        family("engine_job_running", "gauge", "1 while a job runs.", &|job| {
+            one(f64::from(u8::from(job.running)))
         });
-        family("engine_job_running", "gauge", "1 while a job runs.", &|job| one(f64::from(u8::from(job.running))));
-        family("engine_job_last_begin_seconds", "gauge", "When a job began last, in Unix time.", &|job| one(job.began));
-        family("engine_job_last_duration_seconds", "gauge", "How long a job took last.", &|job| one(job.took));
-        family("engine_job_last_exit_code", "gauge", "The exit code with which a job ended last.", &|job| {
-            job.last.map(|code| (String::new(), f64::from(code))).into_iter().collect()
+        family(
+            "engine_job_last_begin_seconds",
+            "gauge",
+            "When a job began last, in Unix time.",
+            &|job| one(job.began),
+        );
+        family("engine_job_last_duration_seconds", "gauge", "How long a job took last.", &|job| {
+            one(job.took)
         });
-        family("engine_drifted_resources", "gauge", "How many resources of a host are not as declared.", &|job| {
-            job.drifted.iter().map(|(host, count)| (format!(",host=\"{}\"", escape_label(host)), *count as f64)).collect()
-        });
+        family(
+            "engine_job_last_exit_code",
+            "gauge",
+            "The exit code with which a job ended last.",
+            &|job| job.last.map(|code| (String::new(), f64::from(code))).into_iter().collect(),
+        );
+        family(
+            "engine_drifted_resources",
+            "gauge",
+            "How many resources of a host are not as declared.",
+            &|job| {
+                job.drifted
+                    .iter()
+                    .map(|(host, count)| {
+                        (format!(",host=\"{}\"", escape_label(host)), *count as f64)
+                    })
+                    .collect()
+            },
+        );
         out
     }
 }
@@ -100,14 +141,20 @@ pub(super) async fn answer(mut stream: TcpStream, figures: impl FnOnce() -> Stri
     }
     let line = String::from_utf8_lossy(&asked).lines().next().unwrap_or_default().to_owned();
     let mut words = line.split(' ');
-    let (status, body) = match (words.next(), words.next().map(|target| target.split('?').next().unwrap_or_default())) {
+    let (status, body) = match (
+        words.next(),
+        words.next().map(|target| target.split('?').next().unwrap_or_default()),
+    ) {
         (Some("GET"), Some("/metrics")) => ("200 OK", figures()),
         (Some("GET"), Some("/healthz")) => ("200 OK", "ok\n".to_owned()),
         (Some("GET"), _) => ("404 Not Found", "figures are at /metrics\n".to_owned()),
         _ => ("405 Method Not Allowed", String::new()),
     };
     let kind = "text/plain; version=0.0.4; charset=utf-8";
-    let answer = format!("HTTP/1.1 {status}\r\nContent-Type: {kind}\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{body}", body.len());
+    let answer = format!(
+        "HTTP/1.1 {status}\r\nContent-Type: {kind}\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{body}",
+        body.len()
+    );
     // Ignore errors: the client may have disconnected.
     let _ = tokio::time::timeout(IO_TIMEOUT, stream.write_all(answer.as_bytes())).await;
 }
@@ -120,7 +167,12 @@ mod tests {
     fn figures_as_prometheus_reads_them() {
         let mut figures = Figures::default();
         figures.begins("a \"b\"");
-        figures.ends("a \"b\"", 2, Duration::from_millis(1500), Some(BTreeMap::from([("web\\1".to_owned(), 3)])));
+        figures.ends(
+            "a \"b\"",
+            2,
+            Duration::from_millis(1500),
+            Some(BTreeMap::from([("web\\1".to_owned(), 3)])),
+        );
         figures.begins("c");
         let text = figures.text();
         for line in [
@@ -132,6 +184,9 @@ mod tests {
         ] {
             assert!(text.lines().any(|found| found == line), "{line} in\n{text}");
         }
-        assert!(!text.contains(r#"engine_job_last_exit_code{job_name="c"}"#), "it has not ended yet");
+        assert!(
+            !text.contains(r#"engine_job_last_exit_code{job_name="c"}"#),
+            "it has not ended yet"
+        );
     }
 }

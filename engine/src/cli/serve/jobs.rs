@@ -39,16 +39,28 @@ pub(super) fn read(path: &Path) -> Result<Vec<Job>> {
     let bytes = std::fs::read(path).map_err(|error| unreadable(path, &error))?;
     let documents = yaml::parse(&Source::decoded(path, bytes)?)?;
     let Some(node) = documents.nodes.into_iter().next().filter(|node| !node.is_null()) else {
-        return Err(Box::new(Diagnostic::input(format!("`{}` lists no jobs", path.display())).hint("`jobs` is a list of them")));
+        return Err(Box::new(
+            Diagnostic::input(format!("`{}` lists no jobs", path.display()))
+                .hint("`jobs` is a list of them"),
+        ));
     };
     let refuse = |node: &Node, why: &str| Box::new(Diagnostic::input(why).at(node.place()));
-    for (key, _) in node.as_map().ok_or_else(|| refuse(&node, "the file is a dictionary with `jobs`"))? {
+    for (key, _) in
+        node.as_map().ok_or_else(|| refuse(&node, "the file is a dictionary with `jobs`"))?
+    {
         if key.as_str() != Some("jobs") {
             let name = key.raw().to_string();
-            return Err(Box::new(Diagnostic::input(format!("there is no key `{name}` here")).at(key.place()).nearest(&name, ["jobs"])));
+            return Err(Box::new(
+                Diagnostic::input(format!("there is no key `{name}` here"))
+                    .at(key.place())
+                    .nearest(&name, ["jobs"]),
+            ));
         }
     }
-    let list = node.get("jobs").and_then(Node::as_list).ok_or_else(|| refuse(&node, "`jobs` is a list"))?;
+    let list = node
+        .get("jobs")
+        .and_then(Node::as_list)
+        .ok_or_else(|| refuse(&node, "`jobs` is a list"))?;
     let mut jobs: Vec<Job> = Vec::new();
     for entry in list {
         let job = job(entry)?;
@@ -66,40 +78,64 @@ fn job(entry: &Node) -> Result<Job> {
     for (key, _) in entry.as_map().ok_or_else(|| refuse(entry, "a job is a dictionary".into()))? {
         let name = key.raw().to_string();
         if !KEYS.contains(&name.as_str()) {
-            return Err(Box::new(Diagnostic::input(format!("a job has no key `{name}`")).at(key.place()).nearest(&name, KEYS)));
+            return Err(Box::new(
+                Diagnostic::input(format!("a job has no key `{name}`"))
+                    .at(key.place())
+                    .nearest(&name, KEYS),
+            ));
         }
     }
-    let text = |key: &str| entry.get(key).filter(|node| !node.is_null()).map(|node| node.raw().to_string());
-    let every = entry.get("every").ok_or_else(|| refuse(entry, "a job needs `every`, such as `30m`".into()))?;
+    let text = |key: &str| {
+        entry.get(key).filter(|node| !node.is_null()).map(|node| node.raw().to_string())
+    };
+    let every = entry
+        .get("every")
+        .ok_or_else(|| refuse(entry, "a job needs `every`, such as `30m`".into()))?;
     let takes_over = match entry.get("take_over") {
         None => false,
-        Some(node) => bool::from_value(&node.raw()).map_err(|_| refuse(node, "`take_over` is `true` or `false`".into()))?,
+        Some(node) => bool::from_value(&node.raw())
+            .map_err(|_| refuse(node, "`take_over` is `true` or `false`".into()))?,
     };
     let work = match (text("run"), text("plans"), takes_over) {
         (Some(line), None, false) => {
             let words = split_args(&line)?;
-            let words: Vec<String> =
-                words.into_iter().enumerate().filter(|(at, word)| *at > 0 || word != "engine").map(|(_, word)| word).collect();
+            let words: Vec<String> = words
+                .into_iter()
+                .enumerate()
+                .filter(|(at, word)| *at > 0 || word != "engine")
+                .map(|(_, word)| word)
+                .collect();
             if words.is_empty() {
-                return Err(refuse(entry, "`run` is a command, such as `drift -i hosts.yaml`".into()));
+                return Err(refuse(
+                    entry,
+                    "`run` is a command, such as `drift -i hosts.yaml`".into(),
+                ));
             }
             Work::Command(words)
         }
         (None, Some(folder), false) => Work::Plans(folder.into()),
         (None, None, true) => Work::TakeOver,
-        _ => return Err(refuse(entry, "a job has either `run`, a command, or `plans`, a folder, or `take_over: true`".into())),
+        _ => {
+            return Err(refuse(
+                entry,
+                "a job has either `run`, a command, or `plans`, a folder, or `take_over: true`"
+                    .into(),
+            ));
+        }
     };
     let name = text("name").unwrap_or_else(|| match &work {
         Work::Command(words) => words.join(" "),
         Work::Plans(folder) => format!("plans in {}", folder.display()),
         Work::TakeOver => "runs of others".to_owned(),
     });
-    let every = parse_duration(&every.raw().to_string())
-        .ok_or_else(|| refuse(every, "`every` is a time such as `90s`, `30m`, `12h` or `1d`".into()))?;
+    let every = parse_duration(&every.raw().to_string()).ok_or_else(|| {
+        refuse(every, "`every` is a time such as `90s`, `30m`, `12h` or `1d`".into())
+    })?;
     Ok(Job { name, every, work })
 }
 
-/// Parses `90s`, `30m`, `12h`, `1d` or a bare number of seconds. Returns `None` for anything else, for zero, and for more than 366 days.
+/// Parses `90s`, `30m`, `12h`, `1d` or a bare number of seconds. Returns `None` for anything else,
+/// for zero, and for more than 366 days.
 fn parse_duration(text: &str) -> Option<Duration> {
     let text = text.trim();
     let digits = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
@@ -131,9 +167,30 @@ mod tests {
         let text = "\u{feff}jobs:\r\n  - every: 30m\r\n    run: engine drift -i 'my hosts'\r\n  - {name: approved, every: 90, plans: approved}\r\n  - {every: 30s, take_over: yes}\r\n";
         let jobs = parsed(text).unwrap();
         let words = ["drift", "-i", "my hosts"].map(str::to_owned).to_vec();
-        assert_eq!(jobs[0], Job { name: "drift -i my hosts".into(), every: Duration::from_secs(1800), work: Work::Command(words) });
-        assert_eq!(jobs[1], Job { name: "approved".into(), every: Duration::from_secs(90), work: Work::Plans("approved".into()) });
-        assert_eq!(jobs[2], Job { name: "runs of others".into(), every: Duration::from_secs(30), work: Work::TakeOver });
+        assert_eq!(
+            jobs[0],
+            Job {
+                name: "drift -i my hosts".into(),
+                every: Duration::from_secs(1800),
+                work: Work::Command(words)
+            }
+        );
+        assert_eq!(
+            jobs[1],
+            Job {
+                name: "approved".into(),
+                every: Duration::from_secs(90),
+                work: Work::Plans("approved".into())
+            }
+        );
+        assert_eq!(
+            jobs[2],
+            Job {
+                name: "runs of others".into(),
+                every: Duration::from_secs(30),
+                work: Work::TakeOver
+            }
+        );
     }
 
     #[test]
@@ -144,14 +201,20 @@ mod tests {
             ("jobs: []", "`jobs` lists none"),
             ("jobs: [{every: 1h}]", "either `run`, a command, or `plans`"),
             ("jobs: [{every: 1h, run: drift, plans: x}]", "either `run`, a command, or `plans`"),
-            ("jobs: [{every: 1h, run: drift, take_over: true}]", "either `run`, a command, or `plans`"),
+            (
+                "jobs: [{every: 1h, run: drift, take_over: true}]",
+                "either `run`, a command, or `plans`",
+            ),
             ("jobs: [{every: 1h, take_over: site.yaml}]", "`take_over` is `true` or `false`"),
             ("jobs: [{every: 1h, take_over: no}]", "either `run`, a command, or `plans`"),
             ("jobs: [{run: drift}]", "a job needs `every`"),
             ("jobs: [{every: soon, run: drift}]", "`every` is a time"),
             ("jobs: [{every: 0s, run: drift}]", "`every` is a time"),
             ("jobs: [{every: 1h, run: drift, evry: 2}]", "a job has no key `evry`"),
-            ("jobs: [{every: 1h, run: drift}, {every: 2h, run: drift}]", "two jobs are called `drift`"),
+            (
+                "jobs: [{every: 1h, run: drift}, {every: 2h, run: drift}]",
+                "two jobs are called `drift`",
+            ),
         ] {
             let said = parsed(text).unwrap_err();
             assert!(said.contains(why), "{text}: {said}");

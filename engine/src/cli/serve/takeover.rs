@@ -39,7 +39,8 @@ impl Server {
         let run = left.record.clone();
         let own = self.folder.canonicalize().unwrap_or_else(|_| self.folder.clone());
         let folder = repository(&own).unwrap_or(&own).join(&run.folder);
-        let playbooks: Vec<PathBuf> = run.playbooks.iter().map(|playbook| folder.join(playbook)).collect();
+        let playbooks: Vec<PathBuf> =
+            run.playbooks.iter().map(|playbook| folder.join(playbook)).collect();
         if Project::of(&playbooks).name != run.project {
             // Leave the run to a controller that has a clone of that repository.
             return None;
@@ -47,8 +48,11 @@ impl Server {
         let (by, project) = (line(&run.by), line(&run.project));
         let here = commit(&folder);
         if here != run.commit {
-            let named =
-                |commit: &Option<String>| commit.as_ref().map_or_else(|| "none".to_owned(), |commit| commit.chars().take(12).collect());
+            let named = |commit: &Option<String>| {
+                commit
+                    .as_ref()
+                    .map_or_else(|| "none".to_owned(), |commit| commit.chars().take(12).collect())
+            };
             tell(&format!(
                 "{job}: the run of {by} on {project} waits until the repository here is at its commit: it is at {}, and not {}\n",
                 named(&here),

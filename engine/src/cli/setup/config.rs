@@ -22,19 +22,27 @@ impl Config {
         Config::of(config_file::find())
     }
 
-    /// Reads this configuration file, if any, and applies its template, module, plugin and collection settings to the whole process.
+    /// Reads this configuration file, if any, and applies its template, module, plugin and
+    /// collection settings to the whole process.
     pub(crate) fn of(file: Option<PathBuf>) -> Config {
         let config = match file {
             Some(path) => {
                 let folder = path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
-                Config { values: config_file::read(&path), folder, file: std::path::absolute(&path).ok() }
+                Config {
+                    values: config_file::read(&path),
+                    folder,
+                    file: std::path::absolute(&path).ok(),
+                }
             }
             None => Config::default(),
         };
         config.configure_templates();
         crate::playbook::library::also(config.paths("ANSIBLE_LIBRARY", "defaults", "library"));
         for kind in crate::plugins::Kind::ALL {
-            let (variable, key) = (format!("ANSIBLE_{}_PLUGINS", kind.word().to_uppercase()), format!("{}_plugins", kind.word()));
+            let (variable, key) = (
+                format!("ANSIBLE_{}_PLUGINS", kind.word().to_uppercase()),
+                format!("{}_plugins", kind.word()),
+            );
             language::plugins::also(kind, config.paths(&variable, "defaults", &key));
         }
         language::collections::installed::configure(config.collections_path());
@@ -54,26 +62,38 @@ impl Config {
     /// Returns a setting from its environment variable, or else from its section and key.
     pub(crate) fn text(&self, variable: &str, section: &str, key: &str) -> Option<String> {
         let from_environment = std::env::var(variable).ok().filter(|v| !v.is_empty());
-        from_environment.or_else(|| self.values.get(&(section.to_string(), key.to_string())).cloned())
+        from_environment
+            .or_else(|| self.values.get(&(section.to_string(), key.to_string())).cloned())
     }
 
     /// Returns a boolean setting.
     pub(crate) fn flag(&self, variable: &str, section: &str, key: &str) -> Option<bool> {
         use modules::shared_arguments::FromValue;
-        self.text(variable, section, key).and_then(|t| bool::from_value(&protocol::value::Value::str(t)).ok())
+        self.text(variable, section, key)
+            .and_then(|t| bool::from_value(&protocol::value::Value::str(t)).ok())
     }
 
     /// Returns a comma-separated setting as a list.
     pub(crate) fn list(&self, variable: &str, section: &str, key: &str) -> Vec<String> {
         let text = self.text(variable, section, key).unwrap_or_default();
-        text.trim_matches(['[', ']']).split(',').map(|item| item.trim().to_owned()).filter(|item| !item.is_empty()).collect()
+        text.trim_matches(['[', ']'])
+            .split(',')
+            .map(|item| item.trim().to_owned())
+            .filter(|item| !item.is_empty())
+            .collect()
     }
 
     /// Applies the settings that affect template rendering, for the whole process.
     fn configure_templates(&self) {
         language::template::configure(language::template::Configured {
-            broken_conditions: self.flag("ANSIBLE_ALLOW_BROKEN_CONDITIONALS", "defaults", "allow_broken_conditionals") == Some(true),
-            managed: self.text("", "defaults", "ansible_managed").map(|text| text.replace("%%", "%")),
+            broken_conditions: self.flag(
+                "ANSIBLE_ALLOW_BROKEN_CONDITIONALS",
+                "defaults",
+                "allow_broken_conditionals",
+            ) == Some(true),
+            managed: self
+                .text("", "defaults", "ansible_managed")
+                .map(|text| text.replace("%%", "%")),
         });
     }
 
@@ -86,13 +106,20 @@ impl Config {
             None => (self.folder.clone(), self.text(variable, section, key).unwrap_or_default()),
         };
         // The conversion expands `~` and environment variables, and rejects empty items.
-        let expand = |item: &str| <PathBuf as modules::shared_arguments::FromValue>::from_value(&protocol::value::Value::str(item)).ok();
+        let expand = |item: &str| {
+            <PathBuf as modules::shared_arguments::FromValue>::from_value(
+                &protocol::value::Value::str(item),
+            )
+            .ok()
+        };
         text.split(':').filter_map(expand).map(|path| base.join(path)).collect()
     }
 
     /// The number of unchanged lines around each change in the output of `--diff`.
     pub(crate) fn diff_context(&self) -> usize {
-        let lines = self.text("ANSIBLE_DIFF_CONTEXT", "diff", "context").and_then(|text| text.trim().parse::<u32>().ok());
+        let lines = self
+            .text("ANSIBLE_DIFF_CONTEXT", "diff", "context")
+            .and_then(|text| text.trim().parse::<u32>().ok());
         lines.map_or(crate::plan::unified_diff::CONTEXT, |lines| lines as usize)
     }
 
@@ -100,13 +127,18 @@ impl Config {
     pub(crate) fn collections_path(&self) -> Vec<PathBuf> {
         let paths = self.paths("ANSIBLE_COLLECTIONS_PATH", "defaults", "collections_path");
         // The legacy name of the setting.
-        if paths.is_empty() { self.paths("ANSIBLE_COLLECTIONS_PATHS", "defaults", "collections_paths") } else { paths }
+        if paths.is_empty() {
+            self.paths("ANSIBLE_COLLECTIONS_PATHS", "defaults", "collections_paths")
+        } else {
+            paths
+        }
     }
 
     /// Returns true if `hash_behaviour` is `merge`, so that dictionaries from different precedence
     /// levels are merged.
     pub(crate) fn merges(&self) -> bool {
-        self.text("ANSIBLE_HASH_BEHAVIOUR", "defaults", "hash_behaviour").is_some_and(|t| t == "merge")
+        self.text("ANSIBLE_HASH_BEHAVIOUR", "defaults", "hash_behaviour")
+            .is_some_and(|t| t == "merge")
     }
 
     /// Returns the `gathering` setting, which is `implicit` by default.
@@ -125,11 +157,17 @@ impl Config {
         if crate::playbook::short_name(&kind) != "jsonfile" {
             return None;
         }
-        let folder = self.paths("ANSIBLE_CACHE_PLUGIN_CONNECTION", "defaults", "fact_caching_connection").into_iter().next()?;
-        let seconds = setting("ANSIBLE_CACHE_PLUGIN_TIMEOUT", "fact_caching_timeout").and_then(|t| t.parse().ok()).unwrap_or(86_400);
+        let folder = self
+            .paths("ANSIBLE_CACHE_PLUGIN_CONNECTION", "defaults", "fact_caching_connection")
+            .into_iter()
+            .next()?;
+        let seconds = setting("ANSIBLE_CACHE_PLUGIN_TIMEOUT", "fact_caching_timeout")
+            .and_then(|t| t.parse().ok())
+            .unwrap_or(86_400);
         Some(FactCache {
             folder,
-            prefix: setting("ANSIBLE_CACHE_PLUGIN_PREFIX", "fact_caching_prefix").unwrap_or_default(),
+            prefix: setting("ANSIBLE_CACHE_PLUGIN_PREFIX", "fact_caching_prefix")
+                .unwrap_or_default(),
             timeout: (seconds > 0).then(|| std::time::Duration::from_secs(seconds)),
         })
     }
@@ -139,22 +177,49 @@ impl Config {
         Reading {
             vault: vault.clone(),
             merge: self.merges(),
-            needs_all: self.flag("ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED", "inventory", "any_unparsed_is_failed") == Some(true),
-            needs_one: self.flag("ANSIBLE_INVENTORY_UNPARSED_FAILED", "inventory", "unparsed_is_failed") == Some(true),
+            needs_all: self.flag(
+                "ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED",
+                "inventory",
+                "any_unparsed_is_failed",
+            ) == Some(true),
+            needs_one: self.flag(
+                "ANSIBLE_INVENTORY_UNPARSED_FAILED",
+                "inventory",
+                "unparsed_is_failed",
+            ) == Some(true),
             precedence: self.list("ANSIBLE_PRECEDENCE", "defaults", "precedence"),
-            unmatched: match self.text("ANSIBLE_HOST_PATTERN_MISMATCH", "inventory", "host_pattern_mismatch").as_deref() {
+            unmatched: match self
+                .text("ANSIBLE_HOST_PATTERN_MISMATCH", "inventory", "host_pattern_mismatch")
+                .as_deref()
+            {
                 Some("error") => Unmatched::Refused,
                 Some("ignore") => Unmatched::Ignored,
                 _ => Unmatched::Warned,
             },
-            ignored_endings: Some(self.list("ANSIBLE_INVENTORY_IGNORE", "inventory", "ignore_extensions")).filter(|list| !list.is_empty()),
+            ignored_endings: Some(self.list(
+                "ANSIBLE_INVENTORY_IGNORE",
+                "inventory",
+                "ignore_extensions",
+            ))
+            .filter(|list| !list.is_empty()),
             enabled: self.list("ANSIBLE_INVENTORY_ENABLED", "inventory", "enable_plugins"),
-            group_names: match self.text("ANSIBLE_TRANSFORM_INVALID_GROUP_CHARS", "defaults", "force_valid_group_names").as_deref() {
+            group_names: match self
+                .text(
+                    "ANSIBLE_TRANSFORM_INVALID_GROUP_CHARS",
+                    "defaults",
+                    "force_valid_group_names",
+                )
+                .as_deref()
+            {
                 Some("always" | "true" | "True" | "yes") => GroupNames::Changed,
                 Some("silently") => GroupNames::ChangedSilently,
                 _ => GroupNames::Kept,
             },
-            ignored_names: self.list("ANSIBLE_INVENTORY_IGNORE_REGEX", "inventory", "ignore_patterns"),
+            ignored_names: self.list(
+                "ANSIBLE_INVENTORY_IGNORE_REGEX",
+                "inventory",
+                "ignore_patterns",
+            ),
             plugin_options: Arc::new(self.inventory_plugin_options()),
             ..Reading::default()
         }
@@ -170,13 +235,36 @@ impl Config {
         };
         let options = [
             ("cache", self.text("ANSIBLE_INVENTORY_CACHE", "inventory", "cache")),
-            cached("cache_plugin", "ANSIBLE_INVENTORY_CACHE_PLUGIN", "ANSIBLE_CACHE_PLUGIN", "fact_caching"),
-            cached("cache_connection", "ANSIBLE_INVENTORY_CACHE_CONNECTION", "ANSIBLE_CACHE_PLUGIN_CONNECTION", "fact_caching_connection"),
-            cached("cache_prefix", "ANSIBLE_INVENTORY_CACHE_PLUGIN_PREFIX", "ANSIBLE_CACHE_PLUGIN_PREFIX", "fact_caching_prefix"),
-            cached("cache_timeout", "ANSIBLE_INVENTORY_CACHE_TIMEOUT", "ANSIBLE_CACHE_PLUGIN_TIMEOUT", "fact_caching_timeout"),
+            cached(
+                "cache_plugin",
+                "ANSIBLE_INVENTORY_CACHE_PLUGIN",
+                "ANSIBLE_CACHE_PLUGIN",
+                "fact_caching",
+            ),
+            cached(
+                "cache_connection",
+                "ANSIBLE_INVENTORY_CACHE_CONNECTION",
+                "ANSIBLE_CACHE_PLUGIN_CONNECTION",
+                "fact_caching_connection",
+            ),
+            cached(
+                "cache_prefix",
+                "ANSIBLE_INVENTORY_CACHE_PLUGIN_PREFIX",
+                "ANSIBLE_CACHE_PLUGIN_PREFIX",
+                "fact_caching_prefix",
+            ),
+            cached(
+                "cache_timeout",
+                "ANSIBLE_INVENTORY_CACHE_TIMEOUT",
+                "ANSIBLE_CACHE_PLUGIN_TIMEOUT",
+                "fact_caching_timeout",
+            ),
         ];
-        let texts = options.into_iter().filter_map(|(name, text)| Some((name.to_owned(), protocol::value::Value::from(text?))));
-        let extra = self.flag("ANSIBLE_INVENTORY_USE_EXTRA_VARS", "inventory_plugins", "use_extra_vars");
+        let texts = options.into_iter().filter_map(|(name, text)| {
+            Some((name.to_owned(), protocol::value::Value::from(text?)))
+        });
+        let extra =
+            self.flag("ANSIBLE_INVENTORY_USE_EXTRA_VARS", "inventory_plugins", "use_extra_vars");
         texts.chain(extra.map(|flag| ("use_extra_vars".to_owned(), flag.into()))).collect()
     }
 
@@ -184,7 +272,8 @@ impl Config {
     /// against the configuration file's directory.
     pub(crate) fn path(&self, text: &str) -> PathBuf {
         match text.strip_prefix("~/") {
-            Some(rest) => std::env::var_os("HOME").map_or_else(|| PathBuf::from(text), |h| Path::new(&h).join(rest)),
+            Some(rest) => std::env::var_os("HOME")
+                .map_or_else(|| PathBuf::from(text), |h| Path::new(&h).join(rest)),
             None => self.folder.join(text),
         }
     }

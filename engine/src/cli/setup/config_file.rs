@@ -14,10 +14,14 @@ use std::sync::Mutex;
 
 const FILE_NAME: &str = "ansible.cfg";
 
-/// Returns the first that exists of `$ANSIBLE_CONFIG`, `./ansible.cfg`, `~/.ansible.cfg` and `/etc/ansible/ansible.cfg`.
+/// Returns the first that exists of `$ANSIBLE_CONFIG`, `./ansible.cfg`, `~/.ansible.cfg` and
+/// `/etc/ansible/ansible.cfg`.
 pub(super) fn find() -> Option<PathBuf> {
     let home = std::env::var_os("HOME").map(PathBuf::from);
-    let fallbacks = [home.as_ref().map(|home| home.join(".ansible.cfg")), Some(PathBuf::from("/etc/ansible/ansible.cfg"))];
+    let fallbacks = [
+        home.as_ref().map(|home| home.join(".ansible.cfg")),
+        Some(PathBuf::from("/etc/ansible/ansible.cfg")),
+    ];
     named_by_environment(home.as_deref())
         .or_else(in_current_directory)
         .or_else(|| fallbacks.into_iter().flatten().find(|path| path.is_file()))
@@ -25,21 +29,30 @@ pub(super) fn find() -> Option<PathBuf> {
 
 /// `ANSIBLE_CONFIG` names a file, or the directory that contains `ansible.cfg`.
 fn named_by_environment(home: Option<&Path>) -> Option<PathBuf> {
-    let named = PathBuf::from(std::env::var_os("ANSIBLE_CONFIG").filter(|value| !value.is_empty())?);
-    let named = home.zip(named.strip_prefix("~").ok()).map_or_else(|| named.clone(), |(home, rest)| home.join(rest));
+    let named =
+        PathBuf::from(std::env::var_os("ANSIBLE_CONFIG").filter(|value| !value.is_empty())?);
+    let named = home
+        .zip(named.strip_prefix("~").ok())
+        .map_or_else(|| named.clone(), |(home, rest)| home.join(rest));
     let path = if named.is_dir() { named.join(FILE_NAME) } else { named };
     if !path.exists() {
-        warn_once(Diagnostic::input(format!("ANSIBLE_CONFIG is ignored: `{}` does not exist", path.display())));
+        warn_once(Diagnostic::input(format!(
+            "ANSIBLE_CONFIG is ignored: `{}` does not exist",
+            path.display()
+        )));
         return None;
     }
     Some(path)
 }
 
-/// Any user could have planted a file in a world-writable directory, and its settings can run programs.
+/// Any user could have planted a file in a world-writable directory, and its settings can run
+/// programs.
 fn in_current_directory() -> Option<PathBuf> {
     let path = Some(PathBuf::from(FILE_NAME)).filter(|path| path.is_file())?;
     if is_open_to_all(Path::new(".")) {
-        let warning = Diagnostic::input("`ansible.cfg` is ignored because the current directory is world-writable");
+        let warning = Diagnostic::input(
+            "`ansible.cfg` is ignored because the current directory is world-writable",
+        );
         warn_once(warning.hint("to use it, run `chmod o-w .` or set `ANSIBLE_CONFIG=ansible.cfg`"));
         return None;
     }
@@ -51,16 +64,29 @@ pub(super) fn read(path: &Path) -> HashMap<(String, String), String> {
     let bytes = match inputs::read(path) {
         Ok(bytes) => bytes,
         Err(error) => {
-            warn_once(Diagnostic::input(format!("`{}` is ignored because it cannot be read", path.display())).note(error.to_string()));
+            warn_once(
+                Diagnostic::input(format!(
+                    "`{}` is ignored because it cannot be read",
+                    path.display()
+                ))
+                .note(error.to_string()),
+            );
             return HashMap::new();
         }
     };
     // Decode lossily: a comment in another encoding should not invalidate all settings.
-    let text = Source::decoded(path, bytes.clone())
-        .map_or_else(|_| String::from_utf8_lossy(&bytes).into_owned(), |source| source.text().to_owned());
+    let text = Source::decoded(path, bytes.clone()).map_or_else(
+        |_| String::from_utf8_lossy(&bytes).into_owned(),
+        |source| source.text().to_owned(),
+    );
     let values = parse(&text);
-    if let Some(key) = values.keys().filter(|(section, _)| section.is_empty()).map(|(_, key)| key).min() {
-        let warning = Diagnostic::input(format!("`{key}` in `{}` is ignored because it is not in a section", path.display()));
+    if let Some(key) =
+        values.keys().filter(|(section, _)| section.is_empty()).map(|(_, key)| key).min()
+    {
+        let warning = Diagnostic::input(format!(
+            "`{key}` in `{}` is ignored because it is not in a section",
+            path.display()
+        ));
         warn_once(warning.hint("add a section header such as `[defaults]` above it"));
     }
     values
@@ -78,7 +104,8 @@ fn warn_once(warning: Diagnostic) {
 fn parse(text: &str) -> HashMap<(String, String), String> {
     let mut values = HashMap::new();
     let mut section = String::new();
-    for line in text.lines().map(str::trim).filter(|l| !l.is_empty() && !l.starts_with(['#', ';'])) {
+    for line in text.lines().map(str::trim).filter(|l| !l.is_empty() && !l.starts_with(['#', ';']))
+    {
         if let Some(name) = line.strip_prefix('[').and_then(|l| Some(l.split_once(']')?.0)) {
             section = name.trim().to_string();
         } else if let Some((key, value)) = line.split_once(['=', ':']) {
@@ -95,8 +122,11 @@ mod tests {
 
     #[test]
     fn reads_sections() {
-        let values = parse("# c\n[defaults]\nforks = 20 ; many\nroles_path=roles:../shared\n[privilege_escalation]\nbecome: yes\n");
-        let text = |s: &str, k: &str| values.get(&(s.to_string(), k.to_string())).map(String::as_str);
+        let values = parse(
+            "# c\n[defaults]\nforks = 20 ; many\nroles_path=roles:../shared\n[privilege_escalation]\nbecome: yes\n",
+        );
+        let text =
+            |s: &str, k: &str| values.get(&(s.to_string(), k.to_string())).map(String::as_str);
         assert_eq!(text("defaults", "forks"), Some("20"));
         assert_eq!(text("defaults", "roles_path"), Some("roles:../shared"));
         assert_eq!(text("privilege_escalation", "become"), Some("yes"));

@@ -13,7 +13,8 @@ use std::sync::Arc;
 /// Options that select the inventory and its hosts.
 #[derive(Debug, Args, Clone)]
 pub(crate) struct InventoryOptions {
-    /// Inventory source: a file, directory, script, directory with a Vagrantfile, or comma-separated list of hosts (repeatable)
+    /// Inventory source: a file, directory, script, directory with a Vagrantfile, or
+    /// comma-separated list of hosts (repeatable)
     #[arg(short = 'i', long = "inventory", alias = "inventory-file", value_name = "INVENTORY")]
     pub(crate) inventory: Vec<String>,
     /// Restrict the command to hosts that match a pattern or are listed in `@FILE`
@@ -44,16 +45,25 @@ pub(crate) struct VaultOptions {
 impl VaultOptions {
     /// Returns the password sources from the configuration and these options, in Ansible's order.
     fn wanted(&self, config: &Config) -> Vec<Wanted> {
-        let list = config.text("ANSIBLE_VAULT_IDENTITY_LIST", "defaults", "vault_identity_list").unwrap_or_default();
-        let mut wanted: Vec<Wanted> = list.split(',').map(str::trim).filter(|w| !w.is_empty()).map(Wanted::parse).collect();
+        let list = config
+            .text("ANSIBLE_VAULT_IDENTITY_LIST", "defaults", "vault_identity_list")
+            .unwrap_or_default();
+        let mut wanted: Vec<Wanted> =
+            list.split(',').map(str::trim).filter(|w| !w.is_empty()).map(Wanted::parse).collect();
         wanted.extend(self.ids.iter().map(|w| Wanted::parse(w)));
         wanted.extend(self.password_files.iter().map(Wanted::unnamed));
-        let from_environment = std::env::var("ANSIBLE_VAULT_PASSWORD_FILE").is_ok_and(|v| !v.is_empty());
-        if let Some(file) = config.text("ANSIBLE_VAULT_PASSWORD_FILE", "defaults", "vault_password_file") {
-            let file = if from_environment { file } else { config.path(&file).display().to_string() };
+        let from_environment =
+            std::env::var("ANSIBLE_VAULT_PASSWORD_FILE").is_ok_and(|v| !v.is_empty());
+        if let Some(file) =
+            config.text("ANSIBLE_VAULT_PASSWORD_FILE", "defaults", "vault_password_file")
+        {
+            let file =
+                if from_environment { file } else { config.path(&file).display().to_string() };
             wanted.push(Wanted::unnamed(file));
         }
-        if self.ask || config.flag("ANSIBLE_ASK_VAULT_PASS", "defaults", "ask_vault_pass") == Some(true) {
+        if self.ask
+            || config.flag("ANSIBLE_ASK_VAULT_PASS", "defaults", "ask_vault_pass") == Some(true)
+        {
             wanted.push(Wanted::unnamed("prompt"));
         }
         wanted
@@ -65,11 +75,13 @@ impl VaultOptions {
     /// # Errors
     /// Fails if none of the named passwords can be read.
     pub(crate) fn open(&self, config: &Config) -> Result<Arc<Vault>, Vec<Diagnostic>> {
-        let (secrets, missing) = language::vault::collect(&self.wanted(config), &super::passwords::ask)?;
+        let (secrets, missing) =
+            language::vault::collect(&self.wanted(config), &super::passwords::ask)?;
         for warning in missing {
             tell(&warning.render_warning(crate::report::paint::Paint::stderr().colour));
         }
-        let only_own = config.flag("ANSIBLE_VAULT_ID_MATCH", "defaults", "vault_id_match").unwrap_or(false);
+        let only_own =
+            config.flag("ANSIBLE_VAULT_ID_MATCH", "defaults", "vault_id_match").unwrap_or(false);
         Ok(Arc::new(Vault::new(secrets).only_own(only_own)))
     }
 }
@@ -79,7 +91,8 @@ impl VaultOptions {
 pub(crate) struct PlaybookOptions {
     /// Playbooks to run, in order
     ///
-    /// If none is given, `engine` commands look for `site.yaml` or `site.yml` in the current directory, then next to the inventory.
+    /// If none is given, `engine` commands look for `site.yaml` or `site.yml` in the current
+    /// directory, then next to the inventory.
     #[arg(value_name = "PLAYBOOK")]
     pub(crate) playbooks: Vec<PathBuf>,
     /// Set extra variables from `name=value` pairs, inline YAML or JSON, or `@FILE` (repeatable)
@@ -99,11 +112,13 @@ pub(crate) struct PlaybookOptions {
     pub(crate) force_handlers: bool,
     /// Project name under which hosts record this run
     ///
-    /// The default is the name in the repository's `.engine-project` file, or else the repository's remote URL or directory name, followed
-    /// by the playbook: `github.com/org/shop/site.yaml`. The `ansible-*` commands record nothing on hosts.
+    /// The default is the name in the repository's `.engine-project` file, or else the repository's
+    /// remote URL or directory name, followed by the playbook: `github.com/org/shop/site.yaml`. The
+    /// `ansible-*` commands record nothing on hosts.
     #[arg(long, value_name = "NAME", env = "ENGINE_PROJECT")]
     pub(crate) project: Option<String>,
-    /// Treat these variables as secrets: redact their values, and values derived from them, in all output (comma-separated)
+    /// Treat these variables as secrets: redact their values, and values derived from them, in all
+    /// output (comma-separated)
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     pub(crate) sensitive: Vec<String>,
 }
@@ -138,13 +153,16 @@ pub(crate) struct ConnectionOptions {
     /// SSH private key to log in with
     #[arg(long = "private-key", alias = "key-file", value_name = "FILE")]
     pub(crate) private_key: Option<String>,
-    /// Connection type: ssh, local, socket, bus, docker, podman, kubectl, lxc, lxd, incus or chroot [default: ssh]
+    /// Connection type: ssh, local, socket, bus, docker, podman, kubectl, lxc, lxd, incus or chroot
+    /// [default: ssh]
     #[arg(short = 'c', long = "connection", value_name = "TYPE")]
     pub(crate) connection: Option<String>,
-    /// Reach hosts through workers connected to this NATS server, such as `nats://bus.example.org:4222`
+    /// Reach hosts through workers connected to this NATS server, such as
+    /// `nats://bus.example.org:4222`
     #[arg(long, value_name = "URL", env = "ENGINE_BUS", hide_env_values = true)]
     pub(crate) bus: Option<String>,
-    /// Directory containing this machine's bus key and its list of trusted workers [default: ~/.config/engine/bus]
+    /// Directory containing this machine's bus key and its list of trusted workers [default:
+    /// ~/.config/engine/bus]
     #[arg(long, value_name = "DIR", env = "ENGINE_BUS_FOLDER")]
     pub(crate) bus_folder: Option<PathBuf>,
     /// Additional arguments for `ssh`
@@ -153,10 +171,12 @@ pub(crate) struct ConnectionOptions {
     /// Additional arguments for `ssh`, placed after `--ssh-common-args`
     #[arg(long, value_name = "ARGS", allow_hyphen_values = true)]
     pub(crate) ssh_extra_args: Option<String>,
-    /// Accepted for compatibility with Ansible; files are transferred over the existing SSH connection
+    /// Accepted for compatibility with Ansible; files are transferred over the existing SSH
+    /// connection
     #[arg(long, value_name = "ARGS", allow_hyphen_values = true, hide = true)]
     pub(crate) scp_extra_args: Option<String>,
-    /// Accepted for compatibility with Ansible; files are transferred over the existing SSH connection
+    /// Accepted for compatibility with Ansible; files are transferred over the existing SSH
+    /// connection
     #[arg(long, value_name = "ARGS", allow_hyphen_values = true, hide = true)]
     pub(crate) sftp_extra_args: Option<String>,
     /// Additional directories to search for modules, separated by colons (repeatable)
@@ -168,7 +188,8 @@ pub(crate) struct ConnectionOptions {
     /// Maximum number of hosts to work on in parallel [default: 50]
     #[arg(short = 'f', long = "forks", value_name = "N")]
     pub(crate) forks: Option<usize>,
-    /// Finish each task on all hosts before preparing the next, without batching or caching (slower) [env: ENGINE_LOCKSTEP]
+    /// Finish each task on all hosts before preparing the next, without batching or caching
+    /// (slower) [env: ENGINE_LOCKSTEP]
     #[arg(long)]
     pub(crate) lockstep: bool,
     /// Print more detail: -v lists every task and its changes, -vv adds return values
@@ -181,8 +202,8 @@ pub(crate) struct ConnectionOptions {
 pub(crate) struct TargetOptions {
     /// Restrict the run to a host, or to one resource on a host (repeatable)
     ///
-    /// Targeting a resource also includes its parent directory and the handlers it notifies. Examples: `web-1:/etc/motd`,
-    /// `web-1:unit nginx.service`.
+    /// Targeting a resource also includes its parent directory and the handlers it notifies.
+    /// Examples: `web-1:/etc/motd`, `web-1:unit nginx.service`.
     #[arg(long, value_name = "HOST[:RESOURCE]", conflicts_with = "limit")]
     pub(crate) target: Vec<String>,
 }
@@ -192,14 +213,14 @@ pub(crate) struct TargetOptions {
 pub(crate) struct PruneOptions {
     /// Delete resources that this project created but no longer declares
     ///
-    /// Resources that were modified after the project applied them are kept and reported. Cannot be combined with `--limit`, `--target`,
-    /// `--tags`, `--skip-tags` or `--start-at-task`.
+    /// Resources that were modified after the project applied them are kept and reported. Cannot be
+    /// combined with `--limit`, `--target`, `--tags`, `--skip-tags` or `--start-at-task`.
     #[arg(long)]
     prune: bool,
     /// Maximum number of resources to delete per host
     ///
-    /// By default the limit is a third of the host's managed resources, but at least 3 and at most 10. If a host exceeds the limit, nothing
-    /// is pruned on it and the host fails.
+    /// By default the limit is a third of the host's managed resources, but at least 3 and at
+    /// most 10. If a host exceeds the limit, nothing is pruned on it and the host fails.
     #[arg(long, value_name = "N", requires = "prune")]
     prune_max: Option<usize>,
     /// Also uninstall packages when pruning
@@ -210,24 +231,34 @@ pub(crate) struct PruneOptions {
 impl PruneOptions {
     /// Returns the pruning settings, or `None` without `--prune`.
     pub(crate) fn asked(&self) -> Option<Prune> {
-        self.prune.then(|| Prune { most: self.prune_max, packages: self.prune_packages, reviewed: None })
+        self.prune.then(|| Prune {
+            most: self.prune_max,
+            packages: self.prune_packages,
+            reviewed: None,
+        })
     }
 
     /// Returns the pruning options that a plan was saved with.
     pub(crate) fn of(command: &crate::plan::saved::Command) -> PruneOptions {
-        PruneOptions { prune: command.prune, prune_max: command.prune_max, prune_packages: command.prune_packages }
+        PruneOptions {
+            prune: command.prune,
+            prune_max: command.prune_max,
+            prune_packages: command.prune_packages,
+        }
     }
 
     /// Copies the pruning options into the command line of a saved plan.
     pub(crate) fn save(&self, command: &mut crate::plan::saved::Command) {
-        (command.prune, command.prune_max, command.prune_packages) = (self.prune, self.prune_max, self.prune_packages);
+        (command.prune, command.prune_max, command.prune_packages) =
+            (self.prune, self.prune_max, self.prune_packages);
     }
 }
 
 /// Profiling options.
 #[derive(Debug, Args, Clone, Default)]
 pub(crate) struct ProfileOptions {
-    /// Print a timing profile to stderr, or with `=FILE` write a trace file for a browser's trace viewer
+    /// Print a timing profile to stderr, or with `=FILE` write a trace file for a browser's trace
+    /// viewer
     #[arg(long, value_name = "FILE", num_args = 0..=1, require_equals = true)]
     profile: Option<Option<PathBuf>>,
 }
@@ -249,14 +280,24 @@ impl ProfileOptions {
     ///
     /// # Errors
     /// Fails if the file cannot be written.
-    pub(crate) fn tell(&self, profiler: Option<&Profiler>, run: &crate::apply::Run) -> Result<(), Vec<Diagnostic>> {
-        let Some(profile) = profiler.map(|profiler| profiler.profile(&run.remotes.timings())) else { return Ok(()) };
+    pub(crate) fn tell(
+        &self,
+        profiler: Option<&Profiler>,
+        run: &crate::apply::Run,
+    ) -> Result<(), Vec<Diagnostic>> {
+        let Some(profile) = profiler.map(|profiler| profiler.profile(&run.remotes.timings()))
+        else {
+            return Ok(());
+        };
         let Some(Some(file)) = &self.profile else {
             tell(&profile.text(crate::report::paint::Paint::stderr()));
             return Ok(());
         };
         language::files::write::shared(file, profile.trace().as_bytes()).map_err(|error| {
-            let failed = Diagnostic::new(language::diagnostic::Kind::System, format!("cannot write the profile to {}", file.display()));
+            let failed = Diagnostic::new(
+                language::diagnostic::Kind::System,
+                format!("cannot write the profile to {}", file.display()),
+            );
             vec![failed.note(error.to_string())]
         })
     }

@@ -37,11 +37,16 @@ pub(crate) fn ask(prompt: &str) -> Result<String> {
     Ok(given)
 }
 
-/// Reads one line from stdin. On a terminal it shows the prompt first, and turns echo off if `hidden`.
+/// Reads one line from stdin. On a terminal it shows the prompt first, and turns echo off if
+/// `hidden`.
 pub(crate) fn answer(prompt: &str, hidden: bool) -> Result<String> {
     TYPED.store(true, Ordering::Relaxed);
     let read = crate::report::terminal::read_line(prompt, hidden);
-    read.map_err(|e| Box::new(Diagnostic::input("cannot read the password from standard input").note(e.to_string())))
+    read.map_err(|e| {
+        Box::new(
+            Diagnostic::input("cannot read the password from standard input").note(e.to_string()),
+        )
+    })
 }
 
 /// The passwords for a run.
@@ -58,22 +63,47 @@ impl Passwords {
     ///
     /// # Errors
     /// Fails if a password file or a prompt's answer cannot be read.
-    pub(crate) fn collect(options: &ConnectionOptions, config: &Config) -> std::result::Result<Passwords, Vec<Diagnostic>> {
-        let asks = |given: bool, variable: &str, section: &str, key: &str| given || config.flag(variable, section, key) == Some(true);
-        let file = |given: &Option<PathBuf>, variable: &str, key: &str| {
-            given.clone().or_else(|| config.text(variable, "defaults", key).map(|path| config.path(&path)))
+    pub(crate) fn collect(
+        options: &ConnectionOptions,
+        config: &Config,
+    ) -> std::result::Result<Passwords, Vec<Diagnostic>> {
+        let asks = |given: bool, variable: &str, section: &str, key: &str| {
+            given || config.flag(variable, section, key) == Some(true)
         };
-        let login = match file(&options.connection_password_file, "ANSIBLE_CONNECTION_PASSWORD_FILE", "connection_password_file") {
+        let file = |given: &Option<PathBuf>, variable: &str, key: &str| {
+            given
+                .clone()
+                .or_else(|| config.text(variable, "defaults", key).map(|path| config.path(&path)))
+        };
+        let login = match file(
+            &options.connection_password_file,
+            "ANSIBLE_CONNECTION_PASSWORD_FILE",
+            "connection_password_file",
+        ) {
             Some(path) => Some(read_password_file(&path)?),
             None if asks(options.ask_pass, "ANSIBLE_ASK_PASS", "defaults", "ask_pass") => {
                 Some(ask("SSH password: ").map_err(|e| vec![*e])?)
             }
             None => None,
         };
-        let escalation = match file(&options.become_password_file, "ANSIBLE_BECOME_PASSWORD_FILE", "become_password_file") {
+        let escalation = match file(
+            &options.become_password_file,
+            "ANSIBLE_BECOME_PASSWORD_FILE",
+            "become_password_file",
+        ) {
             Some(path) => Some(read_password_file(&path)?),
-            None if asks(options.ask_become_pass, "ANSIBLE_BECOME_ASK_PASS", "privilege_escalation", "become_ask_pass") => {
-                let prompt = if login.is_some() { "BECOME password[defaults to SSH password]: " } else { "BECOME password: " };
+            None if asks(
+                options.ask_become_pass,
+                "ANSIBLE_BECOME_ASK_PASS",
+                "privilege_escalation",
+                "become_ask_pass",
+            ) =>
+            {
+                let prompt = if login.is_some() {
+                    "BECOME password[defaults to SSH password]: "
+                } else {
+                    "BECOME password: "
+                };
                 let given = ask(prompt).map_err(|e| vec![*e])?;
                 Some(if given.is_empty() { login.clone().unwrap_or_default() } else { given })
             }
@@ -85,6 +115,7 @@ impl Passwords {
 
 /// Reads a password from a file, without trailing line endings.
 fn read_password_file(path: &std::path::Path) -> std::result::Result<String, Vec<Diagnostic>> {
-    let text = std::fs::read_to_string(path).map_err(|e| vec![*language::files::unreadable(path, &e)])?;
+    let text =
+        std::fs::read_to_string(path).map_err(|e| vec![*language::files::unreadable(path, &e)])?;
     Ok(text.trim_end_matches(['\r', '\n']).to_string())
 }

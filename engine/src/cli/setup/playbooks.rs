@@ -8,7 +8,13 @@ use std::path::{Path, PathBuf};
 /// a collection.
 pub(crate) fn found(playbooks: &[PathBuf]) -> Vec<PathBuf> {
     // An existing path may also be a directory or a pipe.
-    let file = |path: &PathBuf| if path.exists() { path.clone() } else { playbook_file(&path.to_string_lossy(), Path::new("")) };
+    let file = |path: &PathBuf| {
+        if path.exists() {
+            path.clone()
+        } else {
+            playbook_file(&path.to_string_lossy(), Path::new(""))
+        }
+    };
     playbooks.iter().map(file).collect()
 }
 
@@ -22,7 +28,8 @@ pub(super) fn is_pipe(path: &Path) -> bool {
 pub(super) fn no_playbook(path: &Path) -> Diagnostic {
     let shown = path.display();
     if path.is_dir() {
-        let inside = ["site.yaml", "site.yml"].map(|name| path.join(name)).into_iter().find(|p| p.is_file());
+        let inside =
+            ["site.yaml", "site.yml"].map(|name| path.join(name)).into_iter().find(|p| p.is_file());
         let error = Diagnostic::input(format!("playbook `{shown}` is a folder"))
             .said(format!("the playbook: {shown} does not appear to be a file"));
         return match inside {
@@ -30,9 +37,12 @@ pub(super) fn no_playbook(path: &Path) -> Diagnostic {
             None => error.hint("give the path of a YAML file with plays"),
         };
     }
-    let error = Diagnostic::input(format!("playbook `{shown}` does not exist")).said(format!("the playbook: {shown} could not be found"));
+    let error = Diagnostic::input(format!("playbook `{shown}` does not exist"))
+        .said(format!("the playbook: {shown} could not be found"));
     match language::files::near(path) {
-        Some(near) => error.hint(format!("did you mean `{}`?", path.with_file_name(near).display())),
+        Some(near) => {
+            error.hint(format!("did you mean `{}`?", path.with_file_name(near).display()))
+        }
         None => error.hint("give the path of a YAML file with plays"),
     }
 }
@@ -40,9 +50,11 @@ pub(super) fn no_playbook(path: &Path) -> Diagnostic {
 /// Finds the default playbook: `site.yaml` or `site.yml`, in the current directory or next to the
 /// inventory.
 pub(crate) fn default_playbook(sources: &[String]) -> Result<PathBuf, Vec<Diagnostic>> {
-    let beside = sources.iter().map(Path::new).filter_map(|p| if p.is_dir() { Some(p) } else { p.parent() });
+    let beside =
+        sources.iter().map(Path::new).filter_map(|p| if p.is_dir() { Some(p) } else { p.parent() });
     let folders: Vec<&Path> = std::iter::once(Path::new("")).chain(beside).collect();
-    let candidates = || folders.iter().flat_map(|dir| ["site.yaml", "site.yml"].map(|name| dir.join(name)));
+    let candidates =
+        || folders.iter().flat_map(|dir| ["site.yaml", "site.yml"].map(|name| dir.join(name)));
     let playbook = candidates().find(|p| p.is_file()).ok_or_else(|| {
         let error = Diagnostic::input("no playbook given, and there is no `site.yaml`");
         let looked: Vec<PathBuf> = candidates().collect();

@@ -6,7 +6,9 @@ use super::passwords::were_typed;
 use super::playbooks::{default_playbook, found, is_pipe, no_playbook};
 use super::settings::settings;
 use super::unheeded;
-use crate::apply::{CommandLine, MoreSettings, Prune, ReviewedPlan, Run, Settings, Setup, TargetFilter};
+use crate::apply::{
+    CommandLine, MoreSettings, Prune, ReviewedPlan, Run, Settings, Setup, TargetFilter,
+};
 use crate::cli::ansible::callbacks::{About, events};
 use crate::event::Observer;
 use crate::graph::compile::Compiler;
@@ -74,16 +76,27 @@ impl Session {
     ) -> Result<Session, Vec<Diagnostic>> {
         let config = Config::read();
         let sources = inventory_sources(hosts, &config);
-        let playbooks = if playbook.playbooks.is_empty() { vec![default_playbook(&sources)?] } else { playbook.playbooks.clone() };
+        let playbooks = if playbook.playbooks.is_empty() {
+            vec![default_playbook(&sources)?]
+        } else {
+            playbook.playbooks.clone()
+        };
         let playbook = &PlaybookOptions { playbooks: found(&playbooks), ..playbook.clone() };
         let own = Project::of(&playbook.playbooks);
         // A saved plan records the project name from the clone in which it was made, which may
         // equal this clone's own name.
-        let project = playbook.project.as_ref().filter(|name| **name != own.name).map_or(own, |name| Project::named(name));
+        let project = playbook
+            .project
+            .as_ref()
+            .filter(|name| **name != own.name)
+            .map_or(own, |name| Project::named(name));
         if let Some(wrong) = playbook.playbooks.iter().find(|p| !p.is_file() && !is_pipe(p)) {
             return Err(vec![no_playbook(wrong)]);
         }
-        playbook.playbooks.iter().for_each(|path| crate::playbook::library::use_collection_around(path));
+        playbook
+            .playbooks
+            .iter()
+            .for_each(|path| crate::playbook::library::use_collection_around(path));
         let mut session = Session::started(hosts, playbook, connection, diff, &config)?;
         session.settings.project = Some(project.name);
         session.more.formerly = project.formerly;
@@ -105,12 +118,17 @@ impl Session {
         Ok(Session { text: Some((path, text)), ..session })
     }
 
-    /// Opens a session with only the inventory and connection settings, for commands that run no playbook.
-    pub(crate) fn without_playbook(hosts: &InventoryOptions, connection: &ConnectionOptions) -> Result<Session, Vec<Diagnostic>> {
+    /// Opens a session with only the inventory and connection settings, for commands that run no
+    /// playbook.
+    pub(crate) fn without_playbook(
+        hosts: &InventoryOptions,
+        connection: &ConnectionOptions,
+    ) -> Result<Session, Vec<Diagnostic>> {
         Session::started(hosts, &PlaybookOptions::default(), connection, false, &Config::read())
     }
 
-    /// Builds a session: reads the vault passwords, the inventory and the settings, and prints their warnings. No project is set yet.
+    /// Builds a session: reads the vault passwords, the inventory and the settings, and prints
+    /// their warnings. No project is set yet.
     fn started(
         hosts: &InventoryOptions,
         playbook: &PlaybookOptions,
@@ -122,13 +140,18 @@ impl Session {
         let playbook = &with_configured_tags(playbook, config);
         let sources = inventory_sources(hosts, config);
         let vault = hosts.vault.open(config)?;
-        let inventory = Inventory::read_deferring(&sources, &reading(hosts, &playbook.extra_vars, config, &vault)?)?;
+        let inventory = Inventory::read_deferring(
+            &sources,
+            &reading(hosts, &playbook.extra_vars, config, &vault)?,
+        )?;
         let unmatched = check_limit(&inventory, hosts.limit.as_deref())?;
         for warning in inventory.warnings.iter().chain(&unmatched) {
             match hosts.lenient {
                 // Use Ansible's warning format.
                 true => tell(&format!("[WARNING]: {}\n", warning.words())),
-                false => tell(&warning.render_warning(crate::report::paint::Paint::stderr().colour)),
+                false => {
+                    tell(&warning.render_warning(crate::report::paint::Paint::stderr().colour))
+                }
             }
         }
         if let Some(warning) = unheeded::warning(config) {
@@ -148,12 +171,19 @@ impl Session {
             limit: hosts.limit.clone(),
             merge: config.merges(),
             gathering: config.gathering(),
-            hides_facts: config.flag("ANSIBLE_INJECT_FACT_VARS", "defaults", "inject_facts_as_vars") == Some(false),
+            hides_facts: config.flag(
+                "ANSIBLE_INJECT_FACT_VARS",
+                "defaults",
+                "inject_facts_as_vars",
+            ) == Some(false),
             cache: config.fact_cache(),
         };
         let remotes = Remotes::new(Arc::new(Contents::default()));
         if let Some(servers) = &connection.bus {
-            remotes.join(Bus::new(BusAddress { servers: servers.clone(), folder: BusFolder::new(connection.bus_folder.clone()) }));
+            remotes.join(Bus::new(BusAddress {
+                servers: servers.clone(),
+                folder: BusFolder::new(connection.bus_folder.clone()),
+            }));
         }
         Ok(Session {
             inventory,
@@ -164,10 +194,19 @@ impl Session {
             playbook: playbook.clone(),
             roles_path: config.paths("ANSIBLE_ROLES_PATH", "defaults", "roles_path"),
             facts_modules: config.list("ANSIBLE_FACTS_MODULES", "defaults", "facts_modules"),
-            private_roles: config.flag("ANSIBLE_PRIVATE_ROLE_VARS", "defaults", "private_role_vars"),
+            private_roles: config.flag(
+                "ANSIBLE_PRIVATE_ROLE_VARS",
+                "defaults",
+                "private_role_vars",
+            ),
             vault,
-            shows_statistics: config.flag("ANSIBLE_SHOW_CUSTOM_STATS", "defaults", "show_custom_stats").unwrap_or(false),
-            duplicates: match config.text("ANSIBLE_DUPLICATE_YAML_DICT_KEY", "defaults", "duplicate_dict_key").as_deref() {
+            shows_statistics: config
+                .flag("ANSIBLE_SHOW_CUSTOM_STATS", "defaults", "show_custom_stats")
+                .unwrap_or(false),
+            duplicates: match config
+                .text("ANSIBLE_DUPLICATE_YAML_DICT_KEY", "defaults", "duplicate_dict_key")
+                .as_deref()
+            {
                 Some("error") => Duplicates::Refuse,
                 Some("ignore") => Duplicates::Ignore,
                 _ => Duplicates::Warn,
@@ -220,7 +259,13 @@ impl Session {
     /// Discards the facts cached by earlier runs.
     pub(crate) fn flush_cache(&self) {
         if let Some(cache) = &self.options.cache {
-            cache.flush(self.inventory.hosts.keys().map(String::as_str).chain(crate::inventory::LOCAL_NAMES));
+            cache.flush(
+                self.inventory
+                    .hosts
+                    .keys()
+                    .map(String::as_str)
+                    .chain(crate::inventory::LOCAL_NAMES),
+            );
         }
     }
 
@@ -243,7 +288,9 @@ impl Session {
         if prune.is_some() && !self.settings.whole {
             let error = Diagnostic::input("`--prune` needs the whole of a project");
             let error = error.note("with a limit, tags or a task to start at, what is left out looks like what is no longer declared");
-            return Err(vec![error.hint("leave out `--limit`, `--target`, `--tags`, `--skip-tags` and `--start-at-task`")]);
+            return Err(vec![error.hint(
+                "leave out `--limit`, `--target`, `--tags`, `--skip-tags` and `--start-at-task`",
+            )]);
         }
         self.settings.prune = prune;
         Ok(())
@@ -254,7 +301,8 @@ impl Session {
         self.settings.project.as_deref()
     }
 
-    /// Sets the project under which hosts record tasks in their ledgers; with `None` they record nothing.
+    /// Sets the project under which hosts record tasks in their ledgers; with `None` they record
+    /// nothing.
     pub(crate) fn is_for(&mut self, project: Option<String>) {
         self.settings.project = project;
     }
@@ -271,7 +319,8 @@ impl Session {
             .iter()
             .map(|target| TargetFilter::parse(target, &self.inventory))
             .collect::<language::diagnostic::Result<Vec<TargetFilter>>>()?;
-        let hosts: indexmap::IndexSet<&str> = aims.iter().flat_map(|aim| &aim.hosts).map(String::as_str).collect();
+        let hosts: indexmap::IndexSet<&str> =
+            aims.iter().flat_map(|aim| &aim.hosts).map(String::as_str).collect();
         self.settings.limit = Some(hosts.into_iter().collect::<Vec<_>>().join(","));
         self.options.limit.clone_from(&self.settings.limit);
         self.settings.whole = false;
@@ -295,9 +344,14 @@ impl Session {
     /// Records this process's command line and working directory, so that another controller can
     /// take over the run if this machine fails.
     pub(crate) fn hand_over(&mut self) {
-        let arguments = std::env::args_os().skip(1).map(|argument| argument.into_string().ok()).collect();
+        let arguments =
+            std::env::args_os().skip(1).map(|argument| argument.into_string().ok()).collect();
         let folder = std::env::current_dir().ok();
-        self.more.command = folder.zip(arguments).map(|(folder, arguments)| CommandLine { folder, arguments, is_whole: !were_typed() });
+        self.more.command = folder.zip(arguments).map(|(folder, arguments)| CommandLine {
+            folder,
+            arguments,
+            is_whole: !were_typed(),
+        });
     }
 
     /// Returns and clears the list of workers that were lost during the last run while connected to
@@ -360,8 +414,13 @@ impl Session {
         events(&Config::read(), &about).map(Hearing::new)
     }
 
-    /// Creates a run that reports to `observer`, without starting it: an apply if `live`, or else a run in check mode.
-    pub(crate) fn run(&self, live: bool, observer: Arc<dyn Observer>) -> Result<Arc<Run>, Vec<Diagnostic>> {
+    /// Creates a run that reports to `observer`, without starting it: an apply if `live`, or else a
+    /// run in check mode.
+    pub(crate) fn run(
+        &self,
+        live: bool,
+        observer: Arc<dyn Observer>,
+    ) -> Result<Arc<Run>, Vec<Diagnostic>> {
         self.create_run(live, None, observer)
     }
 
@@ -370,25 +429,40 @@ impl Session {
         self.create_run(false, Some(Prediction::default()), observer)
     }
 
-    fn create_run(&self, live: bool, prediction: Option<Prediction>, observer: Arc<dyn Observer>) -> Result<Arc<Run>, Vec<Diagnostic>> {
+    fn create_run(
+        &self,
+        live: bool,
+        prediction: Option<Prediction>,
+        observer: Arc<dyn Observer>,
+    ) -> Result<Arc<Run>, Vec<Diagnostic>> {
         let mut extra = protocol::hash_map::IndexMap::default();
         for option in &self.playbook.extra_vars {
             extra.extend(extra_vars(option, &self.vault).map_err(|e| vec![*e])?);
         }
         let options = Options { check: !live && prediction.is_none(), ..self.options.clone() };
-        let selection = Selection { only: self.playbook.tags.clone(), skip: self.playbook.skip_tags.clone() };
-        let loader = Arc::new(Loader::new(self.roles_path.clone()).reading(self.vault.clone(), self.duplicates));
+        let selection =
+            Selection { only: self.playbook.tags.clone(), skip: self.playbook.skip_tags.clone() };
+        let loader = Arc::new(
+            Loader::new(self.roles_path.clone()).reading(self.vault.clone(), self.duplicates),
+        );
         if let Some((path, text)) = &self.text {
             loader.provide(path, text)?;
         }
-        let mut compiler = Compiler::new(loader.clone(), Arc::new(Templates::decrypting(self.vault.clone())), selection);
+        let mut compiler = Compiler::new(
+            loader.clone(),
+            Arc::new(Templates::decrypting(self.vault.clone())),
+            selection,
+        );
         compiler.private_roles = self.private_roles;
         compiler.facts_modules.clone_from(&self.facts_modules);
         let mut fleet = Fleet::new(self.inventory.clone(), extra, options, loader);
         fleet.prediction = prediction;
         fleet.caches_templates = !self.more.lockstep;
-        fleet.login = Login { user: self.settings.user.clone(), key_file: self.settings.key_file.clone() };
-        if Config::read().flag("ANSIBLE_DEPRECATION_WARNINGS", "defaults", "deprecation_warnings") == Some(true) {
+        fleet.login =
+            Login { user: self.settings.user.clone(), key_file: self.settings.key_file.clone() };
+        if Config::read().flag("ANSIBLE_DEPRECATION_WARNINGS", "defaults", "deprecation_warnings")
+            == Some(true)
+        {
             fleet.warn_of_vars();
         }
         let setup = Setup {
@@ -416,7 +490,15 @@ pub(crate) fn runtime() -> Result<tokio::runtime::Runtime, Vec<Diagnostic>> {
         .thread_stack_size(THREAD_STACK_BYTES)
         .enable_all()
         .build()
-        .map_err(|e| vec![Diagnostic::new(language::diagnostic::Kind::System, "cannot start the program's threads").note(e.to_string())])
+        .map_err(|e| {
+            vec![
+                Diagnostic::new(
+                    language::diagnostic::Kind::System,
+                    "cannot start the program's threads",
+                )
+                .note(e.to_string()),
+            ]
+        })
 }
 
 /// Returns the inventory sources from `-i`, or else from `ANSIBLE_INVENTORY` or `ansible.cfg`.
@@ -424,24 +506,43 @@ pub(crate) fn inventory_sources(options: &InventoryOptions, config: &Config) -> 
     if !options.inventory.is_empty() {
         return options.inventory.clone();
     }
-    let Some(text) = config.text("ANSIBLE_INVENTORY", "defaults", "inventory") else { return Vec::new() };
-    text.split(',').map(str::trim).filter(|p| !p.is_empty()).map(|p| config.path(p).display().to_string()).collect()
+    let Some(text) = config.text("ANSIBLE_INVENTORY", "defaults", "inventory") else {
+        return Vec::new();
+    };
+    text.split(',')
+        .map(str::trim)
+        .filter(|p| !p.is_empty())
+        .map(|p| config.path(p).display().to_string())
+        .collect()
 }
 
-/// Reads only the inventory, for commands without a playbook. Errors in variable files are deferred to `Inventory::require_variables`.
+/// Reads only the inventory, for commands without a playbook. Errors in variable files are deferred
+/// to `Inventory::require_variables`.
 pub(crate) fn inventory_of(options: &InventoryOptions) -> Result<Inventory, Vec<Diagnostic>> {
     inventory_with(options, &[])
 }
 
 /// Reads only the inventory, with these `-e` options available to inventory plugins.
-pub(crate) fn inventory_with(options: &InventoryOptions, extra: &[String]) -> Result<Inventory, Vec<Diagnostic>> {
+pub(crate) fn inventory_with(
+    options: &InventoryOptions,
+    extra: &[String],
+) -> Result<Inventory, Vec<Diagnostic>> {
     let config = Config::read();
     let vault = options.vault.open(&config)?;
-    Inventory::read_deferring(&inventory_sources(options, &config), &reading(options, extra, &config, &vault)?)
+    Inventory::read_deferring(
+        &inventory_sources(options, &config),
+        &reading(options, extra, &config, &vault)?,
+    )
 }
 
-/// Returns the options for reading the inventory: those of the configuration, with the unrendered extra variables.
-fn reading(options: &InventoryOptions, extra: &[String], config: &Config, vault: &Arc<Vault>) -> Result<Reading, Vec<Diagnostic>> {
+/// Returns the options for reading the inventory: those of the configuration, with the unrendered
+/// extra variables.
+fn reading(
+    options: &InventoryOptions,
+    extra: &[String],
+    config: &Config,
+    vault: &Arc<Vault>,
+) -> Result<Reading, Vec<Diagnostic>> {
     let mut known = protocol::value::Map::default();
     for option in extra {
         for (name, binding) in extra_vars(option, vault)? {
@@ -460,15 +561,26 @@ fn reading(options: &InventoryOptions, extra: &[String], config: &Config, vault:
 /// setting, then the current directory.
 pub(crate) fn base_folder(option: Option<&Path>) -> PathBuf {
     let config = Config::read();
-    let configured = || config.paths("ANSIBLE_PLAYBOOK_DIR", "defaults", "playbook_dir").into_iter().next();
-    option.map(Path::to_path_buf).or_else(configured).or_else(|| std::env::current_dir().ok()).unwrap_or_default()
+    let configured =
+        || config.paths("ANSIBLE_PLAYBOOK_DIR", "defaults", "playbook_dir").into_iter().next();
+    option
+        .map(Path::to_path_buf)
+        .or_else(configured)
+        .or_else(|| std::env::current_dir().ok())
+        .unwrap_or_default()
 }
 
 /// Returns the options with the configured tags filled in if none were given on the command line.
 fn with_configured_tags(playbook: &PlaybookOptions, config: &Config) -> PlaybookOptions {
     let or = |given: &Vec<String>, variable: &str, key: &str| {
         let configured = || config.text(variable, "tags", key).unwrap_or_default();
-        let words = |text: String| text.split(',').map(str::trim).filter(|tag| !tag.is_empty()).map(str::to_owned).collect();
+        let words = |text: String| {
+            text.split(',')
+                .map(str::trim)
+                .filter(|tag| !tag.is_empty())
+                .map(str::to_owned)
+                .collect()
+        };
         if given.is_empty() { words(configured()) } else { given.clone() }
     };
     PlaybookOptions {
@@ -480,7 +592,10 @@ fn with_configured_tags(playbook: &PlaybookOptions, config: &Config) -> Playbook
 
 /// Fails if `--limit` selects no host. Otherwise returns a warning for each part that matches no
 /// host, unless `host_pattern_mismatch` ignores such parts or makes them errors.
-fn check_limit(inventory: &Inventory, limit: Option<&str>) -> Result<Vec<Diagnostic>, Vec<Diagnostic>> {
+fn check_limit(
+    inventory: &Inventory,
+    limit: Option<&str>,
+) -> Result<Vec<Diagnostic>, Vec<Diagnostic>> {
     let Some(limit) = limit else { return Ok(Vec::new()) };
     let hosts = inventory.select(limit).map_err(|e| vec![*e])?;
     let unmatched = inventory.warnings_for(limit);

@@ -22,52 +22,87 @@ pub(super) fn settings(
     p: &PlaybookOptions,
     config: &Config,
 ) -> Result<(Settings, MoreSettings), Vec<Diagnostic>> {
-    let number = |variable: &str, key: &str| config.text(variable, "defaults", key).and_then(|t| t.parse::<u64>().ok());
+    let number = |variable: &str, key: &str| {
+        config.text(variable, "defaults", key).and_then(|t| t.parse::<u64>().ok())
+    };
     let escalation = |variable: &str, key: &str| config.text(variable, "privilege_escalation", key);
     let ssh = |variable: &str, key: &str| config.text(variable, "ssh_connection", key);
-    let common = c.ssh_common_args.clone().or_else(|| ssh("ANSIBLE_SSH_COMMON_ARGS", "ssh_common_args"));
-    let extra = c.ssh_extra_args.clone().or_else(|| ssh("ANSIBLE_SSH_EXTRA_ARGS", "ssh_extra_args"));
+    let common =
+        c.ssh_common_args.clone().or_else(|| ssh("ANSIBLE_SSH_COMMON_ARGS", "ssh_common_args"));
+    let extra =
+        c.ssh_extra_args.clone().or_else(|| ssh("ANSIBLE_SSH_EXTRA_ARGS", "ssh_extra_args"));
     let mut ssh_args = Vec::new();
     for text in [ssh("ANSIBLE_SSH_ARGS", "ssh_args"), common, extra].into_iter().flatten() {
         ssh_args.extend(crate::transport::split_args(&text).map_err(|e| vec![*e])?);
     }
     let passwords = Passwords::collect(c, config)?;
-    crate::playbook::library::also(c.module_path.iter().flat_map(|text| std::env::split_paths(text).collect::<Vec<_>>()));
+    crate::playbook::library::also(
+        c.module_path.iter().flat_map(|text| std::env::split_paths(text).collect::<Vec<_>>()),
+    );
     let more = MoreSettings {
         become_exe: escalation("ANSIBLE_BECOME_EXE", "become_exe"),
         become_flags: escalation("ANSIBLE_BECOME_FLAGS", "become_flags"),
         ssh_program: ssh("ANSIBLE_SSH_EXECUTABLE", "ssh_executable"),
         shell: config.text("ANSIBLE_EXECUTABLE", "defaults", "executable"),
         python: config.text("ANSIBLE_PYTHON_INTERPRETER", "defaults", "interpreter_python"),
-        invocation: config.flag("ANSIBLE_INJECT_INVOCATION", "defaults", "inject_invocation") == Some(true),
-        task_timeout: number("ANSIBLE_TASK_TIMEOUT", "task_timeout").filter(|seconds| *seconds > 0).map(std::time::Duration::from_secs),
+        invocation: config.flag("ANSIBLE_INJECT_INVOCATION", "defaults", "inject_invocation")
+            == Some(true),
+        task_timeout: number("ANSIBLE_TASK_TIMEOUT", "task_timeout")
+            .filter(|seconds| *seconds > 0)
+            .map(std::time::Duration::from_secs),
         lockstep: c.lockstep || config.flag("ENGINE_LOCKSTEP", "engine", "lockstep") == Some(true),
         ..MoreSettings::default()
     };
     let settings = Settings {
-        connection: c
-            .connection
+        connection: c.connection.clone().or_else(|| {
+            config.text("ANSIBLE_TRANSPORT", "defaults", "transport").filter(|kind| kind != "smart")
+        }),
+        user: c
+            .user
             .clone()
-            .or_else(|| config.text("ANSIBLE_TRANSPORT", "defaults", "transport").filter(|kind| kind != "smart")),
-        user: c.user.clone().or_else(|| config.text("ANSIBLE_REMOTE_USER", "defaults", "remote_user")),
-        key_file: c.private_key.clone().or_else(|| config.text("ANSIBLE_PRIVATE_KEY_FILE", "defaults", "private_key_file")),
+            .or_else(|| config.text("ANSIBLE_REMOTE_USER", "defaults", "remote_user")),
+        key_file: c
+            .private_key
+            .clone()
+            .or_else(|| config.text("ANSIBLE_PRIVATE_KEY_FILE", "defaults", "private_key_file")),
         ssh_args,
-        port: config.text("ANSIBLE_REMOTE_PORT", "defaults", "remote_port").and_then(|t| t.parse().ok()),
+        port: config
+            .text("ANSIBLE_REMOTE_PORT", "defaults", "remote_port")
+            .and_then(|t| t.parse().ok()),
         password: passwords.login,
-        host_key_checking: config.flag("ANSIBLE_HOST_KEY_CHECKING", "defaults", "host_key_checking").unwrap_or(true),
+        host_key_checking: config
+            .flag("ANSIBLE_HOST_KEY_CHECKING", "defaults", "host_key_checking")
+            .unwrap_or(true),
         timeout: c.timeout.or_else(|| number("ANSIBLE_TIMEOUT", "timeout")).unwrap_or(10),
-        becomes: c.becomes || config.flag("ANSIBLE_BECOME", "privilege_escalation", "become").unwrap_or(false),
-        become_method: c.become_method.clone().or_else(|| escalation("ANSIBLE_BECOME_METHOD", "become_method")),
-        become_user: c.become_user.clone().or_else(|| escalation("ANSIBLE_BECOME_USER", "become_user")),
+        becomes: c.becomes
+            || config.flag("ANSIBLE_BECOME", "privilege_escalation", "become").unwrap_or(false),
+        become_method: c
+            .become_method
+            .clone()
+            .or_else(|| escalation("ANSIBLE_BECOME_METHOD", "become_method")),
+        become_user: c
+            .become_user
+            .clone()
+            .or_else(|| escalation("ANSIBLE_BECOME_USER", "become_user")),
         become_password: passwords.escalation,
-        forks: c.forks.or_else(|| number("ANSIBLE_FORKS", "forks").map(|n| n as usize)).unwrap_or(DEFAULT_FORKS),
-        force_handlers: p.force_handlers || config.flag("ANSIBLE_FORCE_HANDLERS", "defaults", "force_handlers").unwrap_or(false),
+        forks: c
+            .forks
+            .or_else(|| number("ANSIBLE_FORKS", "forks").map(|n| n as usize))
+            .unwrap_or(DEFAULT_FORKS),
+        force_handlers: p.force_handlers
+            || config.flag("ANSIBLE_FORCE_HANDLERS", "defaults", "force_handlers").unwrap_or(false),
         strategy: config.text("ANSIBLE_STRATEGY", "defaults", "strategy"),
-        error_on_missing_handler: config.flag("ANSIBLE_ERROR_ON_MISSING_HANDLER", "defaults", "error_on_missing_handler").unwrap_or(true),
-        poll: config.text("ANSIBLE_POLL_INTERVAL", "defaults", "poll_interval").and_then(|t| t.parse().ok()),
+        error_on_missing_handler: config
+            .flag("ANSIBLE_ERROR_ON_MISSING_HANDLER", "defaults", "error_on_missing_handler")
+            .unwrap_or(true),
+        poll: config
+            .text("ANSIBLE_POLL_INTERVAL", "defaults", "poll_interval")
+            .and_then(|t| t.parse().ok()),
         start_at: p.start_at_task.clone(),
         no_log: config.flag("ANSIBLE_NO_LOG", "defaults", "no_log").unwrap_or(false),
-        any_errors_fatal: config.flag("ANSIBLE_ANY_ERRORS_FATAL", "defaults", "any_errors_fatal").unwrap_or(false),
+        any_errors_fatal: config
+            .flag("ANSIBLE_ANY_ERRORS_FATAL", "defaults", "any_errors_fatal")
+            .unwrap_or(false),
         limit: hosts.limit.clone(),
         lockstep: false,
         forgetful: false,
@@ -77,7 +112,10 @@ pub(super) fn settings(
         prune: None,
         resumes: false,
         lock_timeout: std::time::Duration::from_secs(LOCK_TIMEOUT),
-        whole: hosts.limit.is_none() && p.tags.is_empty() && p.skip_tags.is_empty() && p.start_at_task.is_none(),
+        whole: hosts.limit.is_none()
+            && p.tags.is_empty()
+            && p.skip_tags.is_empty()
+            && p.start_at_task.is_none(),
         prompts: Prompts::new(std::io::stdin().is_terminal().then_some(answer)),
         sealer: None,
     };

@@ -14,7 +14,12 @@ struct UnsupportedSetting {
     suits: &'static [&'static str],
 }
 
-const fn of(section: &'static str, key: &'static str, variable: &'static str, instead: &'static str) -> UnsupportedSetting {
+const fn of(
+    section: &'static str,
+    key: &'static str,
+    variable: &'static str,
+    instead: &'static str,
+) -> UnsupportedSetting {
     UnsupportedSetting { section, key, variable, instead, suits: &[] }
 }
 
@@ -23,15 +28,30 @@ const fn of(section: &'static str, key: &'static str, variable: &'static str, in
 const UNSUPPORTED_SETTINGS: &[UnsupportedSetting] = &[
     UnsupportedSetting {
         suits: &["false", "no", "0", "off"],
-        ..of("defaults", "enable_task_debugger", "ANSIBLE_ENABLE_TASK_DEBUGGER", "there is no task debugger")
+        ..of(
+            "defaults",
+            "enable_task_debugger",
+            "ANSIBLE_ENABLE_TASK_DEBUGGER",
+            "there is no task debugger",
+        )
     },
     UnsupportedSetting {
         suits: &["true", "yes", "1", "on"],
-        ..of("defaults", "error_on_undefined_vars", "ANSIBLE_ERROR_ON_UNDEFINED_VARS", "undefined variables are errors")
+        ..of(
+            "defaults",
+            "error_on_undefined_vars",
+            "ANSIBLE_ERROR_ON_UNDEFINED_VARS",
+            "undefined variables are errors",
+        )
     },
     UnsupportedSetting {
         suits: &["jinja2.ext.do", "jinja2.ext.loopcontrols", "jinja2.ext.i18n"],
-        ..of("defaults", "jinja2_extensions", "ANSIBLE_JINJA2_EXTENSIONS", "templates know `do`, `break` and `continue`, and no others")
+        ..of(
+            "defaults",
+            "jinja2_extensions",
+            "ANSIBLE_JINJA2_EXTENSIONS",
+            "templates know `do`, `break` and `continue`, and no others",
+        )
     },
     UnsupportedSetting {
         suits: &["null", "none"],
@@ -39,19 +59,39 @@ const UNSUPPORTED_SETTINGS: &[UnsupportedSetting] = &[
     },
     UnsupportedSetting {
         suits: &["top"],
-        ..of("defaults", "playbook_vars_root", "ANSIBLE_PLAYBOOK_VARS_ROOT", "variables are read beside the playbook that is run")
+        ..of(
+            "defaults",
+            "playbook_vars_root",
+            "ANSIBLE_PLAYBOOK_VARS_ROOT",
+            "variables are read beside the playbook that is run",
+        )
     },
     UnsupportedSetting {
         suits: &["host_group_vars", "ansible.builtin.host_group_vars"],
-        ..of("defaults", "vars_plugins_enabled", "ANSIBLE_VARS_ENABLED", "variables come from inventories, `group_vars/` and `host_vars/`")
+        ..of(
+            "defaults",
+            "vars_plugins_enabled",
+            "ANSIBLE_VARS_ENABLED",
+            "variables come from inventories, `group_vars/` and `host_vars/`",
+        )
     },
     UnsupportedSetting {
         suits: &[".yml", ".yaml", ".json"],
-        ..of("defaults", "yaml_valid_extensions", "ANSIBLE_YAML_FILENAME_EXT", "files of variables end with .yml, .yaml or .json")
+        ..of(
+            "defaults",
+            "yaml_valid_extensions",
+            "ANSIBLE_YAML_FILENAME_EXT",
+            "files of variables end with .yml, .yaml or .json",
+        )
     },
     UnsupportedSetting {
         suits: &["none"],
-        ..of("connection", "ssh_agent", "ANSIBLE_SSH_AGENT", "the agent of your session is used, and none is started")
+        ..of(
+            "connection",
+            "ssh_agent",
+            "ANSIBLE_SSH_AGENT",
+            "the agent of your session is used, and none is started",
+        )
     },
 ];
 
@@ -60,16 +100,25 @@ impl UnsupportedSetting {
     fn is_missed(&self, config: &Config) -> bool {
         let wanted = config.list(self.variable, self.section, self.key);
         let plain = |value: &String| value.trim_matches(['"', '\'', ' ']).to_lowercase();
-        wanted.iter().map(plain).any(|value| !value.is_empty() && !self.suits.contains(&value.as_str()))
+        wanted
+            .iter()
+            .map(plain)
+            .any(|value| !value.is_empty() && !self.suits.contains(&value.as_str()))
     }
 }
 
 /// Returns one warning that lists the configured settings that have no effect, or `None` if there
 /// are none.
 pub(super) fn warning(config: &Config) -> Option<Diagnostic> {
-    let set: Vec<_> = UNSUPPORTED_SETTINGS.iter().filter(|setting| setting.is_missed(config)).collect();
+    let set: Vec<_> =
+        UNSUPPORTED_SETTINGS.iter().filter(|setting| setting.is_missed(config)).collect();
     let names: Vec<String> = set.iter().map(|setting| format!("`{}`", setting.key)).collect();
-    let warning = Diagnostic::input(format!("Ansible's configuration sets {}, which has no effect here", names.join(", ")));
-    let told = set.iter().fold(warning, |warning, setting| warning.note(format!("`{}`: {}", setting.key, setting.instead)));
+    let warning = Diagnostic::input(format!(
+        "Ansible's configuration sets {}, which has no effect here",
+        names.join(", ")
+    ));
+    let told = set.iter().fold(warning, |warning, setting| {
+        warning.note(format!("`{}`: {}", setting.key, setting.instead))
+    });
     (!set.is_empty()).then_some(told)
 }

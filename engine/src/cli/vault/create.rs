@@ -19,7 +19,9 @@ impl Create {
     pub(super) fn run(&self) -> Done {
         if self.file.exists() {
             let error = Diagnostic::input(format!("`{}` exists already", self.file.display()));
-            return Err(vec![error.hint("to change it: `engine vault edit`; to encrypt it: `engine vault encrypt`")]);
+            return Err(vec![error.hint(
+                "to change it: `engine vault edit`; to encrypt it: `engine vault encrypt`",
+            )]);
         }
         let secret = self.sealing.secret()?;
         let plain = private::edited(&self.file, b"")?;

@@ -13,7 +13,8 @@ use std::path::PathBuf;
 pub(super) struct Edit {
     #[command(flatten)]
     vault: VaultOptions,
-    /// Vault ID to re-encrypt with [default: the `vault_encrypt_identity` setting, or the file's current ID]
+    /// Vault ID to re-encrypt with [default: the `vault_encrypt_identity` setting, or the file's
+    /// current ID]
     #[arg(long, value_name = "ID")]
     encrypt_vault_id: Option<String>,
     /// Encrypted files to edit
@@ -24,14 +25,21 @@ pub(super) struct Edit {
 impl Edit {
     pub(super) fn run(&self) -> Done {
         let vault = opening(&self.vault)?;
-        let configured = Config::read().text("ANSIBLE_VAULT_ENCRYPT_IDENTITY", "defaults", "vault_encrypt_identity");
+        let configured = Config::read().text(
+            "ANSIBLE_VAULT_ENCRYPT_IDENTITY",
+            "defaults",
+            "vault_encrypt_identity",
+        );
         let id = self.encrypt_vault_id.clone().or(configured);
         for file in &self.files {
             let (text, place) = encrypted(file)?;
             let (before, opener) = vault.opened_by(&text, &place)?;
             let secret = match &id {
                 Some(id) => chosen(&vault, Some(id))?.clone(),
-                None => Secret { id: Vault::id_of(&text).unwrap_or_else(|| DEFAULT_ID.to_owned()), password: opener.password.clone() },
+                None => Secret {
+                    id: Vault::id_of(&text).unwrap_or_else(|| DEFAULT_ID.to_owned()),
+                    password: opener.password.clone(),
+                },
             };
             let after = private::edited(file, &before)?;
             if after[..] != before[..] {

@@ -13,7 +13,8 @@ pub(super) struct Encrypt {
     sealing: Sealing,
     /// Files to encrypt; `-` or no argument reads stdin and writes to stdout
     files: Vec<PathBuf>,
-    /// Write to this file instead of replacing the input; `-` is stdout. Accepts only one input file
+    /// Write to this file instead of replacing the input; `-` is stdout. Accepts only one input
+    /// file
     #[arg(long, value_name = "FILE")]
     output: Option<PathBuf>,
 }

@@ -14,7 +14,8 @@ pub(super) struct EncryptString {
     sealing: Sealing,
     /// Values to encrypt; `-` reads a value from stdin
     ///
-    /// Arguments are visible in shell history and process lists, so prefer `--prompt` or stdin for real secrets.
+    /// Arguments are visible in shell history and process lists, so prefer `--prompt` or stdin for
+    /// real secrets.
     values: Vec<String>,
     /// Variable name to print with a value; repeat to name several values in order
     #[arg(short, long, value_name = "NAME")]
@@ -35,15 +36,21 @@ impl EncryptString {
         let values = self.values()?;
         if values.is_empty() {
             let error = Diagnostic::input("there is nothing to encrypt");
-            return Err(vec![error.hint("give a value, `-` to read standard input, or `--prompt` to be asked")]);
+            return Err(vec![
+                error.hint("give a value, `-` to read standard input, or `--prompt` to be asked"),
+            ]);
         }
         let secret = self.sealing.secret()?;
-        let texts: Vec<String> = values.iter().map(|(name, value)| tagged(name.as_deref(), value, &secret)).collect::<Result<_>>()?;
+        let texts: Vec<String> = values
+            .iter()
+            .map(|(name, value)| tagged(name.as_deref(), value, &secret))
+            .collect::<Result<_>>()?;
         write(self.output.as_deref().unwrap_or(Path::new("-")), texts.join("\n").as_bytes())?;
         Ok(EXIT_DONE)
     }
 
-    /// Collects the values to encrypt, each with its variable name if it has one: from the prompt, then stdin, then the arguments.
+    /// Collects the values to encrypt, each with its variable name if it has one: from the prompt,
+    /// then stdin, then the arguments.
     fn values(&self) -> Result<Vec<(Option<String>, Vec<u8>)>> {
         let mut values = Vec::new();
         let mut names = self.name.iter().cloned();
@@ -55,7 +62,12 @@ impl EncryptString {
         if piped || self.stdin_name.is_some() {
             values.push((self.stdin_name.clone().or_else(|| names.next()), read(Path::new("-"))?));
         }
-        values.extend(self.values.iter().filter(|v| *v != "-").map(|v| (names.next(), v.clone().into_bytes())));
+        values.extend(
+            self.values
+                .iter()
+                .filter(|v| *v != "-")
+                .map(|v| (names.next(), v.clone().into_bytes())),
+        );
         Ok(values)
     }
 }

@@ -15,7 +15,10 @@ const IN_MEMORY_FS_TYPES: [u64; 2] = [0x0102_1994, 0x8584_58f6];
 /// text. The temporary file has the same name as `path`, so that the editor can detect the
 /// language.
 pub(super) fn edited(path: &Path, before: &[u8]) -> Result<Vec<u8>> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(|e| system_error("cannot start", &e))?;
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .map_err(|e| system_error("cannot start", &e))?;
     // Handle signals, so that one sent to the terminal's process group cannot kill this process
     // before it cleans up.
     runtime.block_on(async {
@@ -70,21 +73,35 @@ fn private_memory_dir() -> Result<tempfile::TempDir> {
     // Set the mode regardless of the umask, because editors create extra files in the directory
     // with their own permissions.
     let private = fs::Permissions::from_mode(0o700);
-    let make = |place: &PathBuf| tempfile::Builder::new().prefix("vault-").permissions(private.clone()).tempdir_in(place).ok();
+    let make = |place: &PathBuf| {
+        tempfile::Builder::new()
+            .prefix("vault-")
+            .permissions(private.clone())
+            .tempdir_in(place)
+            .ok()
+    };
     let made = places.iter().filter(|p| in_memory(p)).find_map(make);
     made.ok_or_else(|| {
-        let error = Diagnostic::new(Kind::System, "there is no place in memory for the decrypted text, and it must not touch a disk");
-        let error = places.iter().fold(error, |e, p| e.note(format!("`{}` is not a tmpfs that can be written to", p.display())));
+        let error = Diagnostic::new(
+            Kind::System,
+            "there is no place in memory for the decrypted text, and it must not touch a disk",
+        );
+        let error = places.iter().fold(error, |e, p| {
+            e.note(format!("`{}` is not a tmpfs that can be written to", p.display()))
+        });
         Box::new(error.hint("mount a tmpfs on /dev/shm, or point $XDG_RUNTIME_DIR to one"))
     })
 }
 
 fn in_memory(path: &Path) -> bool {
-    rustix::fs::statfs(path).is_ok_and(|s| u64::try_from(s.f_type).is_ok_and(|kind| IN_MEMORY_FS_TYPES.contains(&kind)))
+    rustix::fs::statfs(path)
+        .is_ok_and(|s| u64::try_from(s.f_type).is_ok_and(|kind| IN_MEMORY_FS_TYPES.contains(&kind)))
 }
 
 /// Returns the editor's command line, split into words: `$VISUAL`, else `$EDITOR`, else `vi`.
 fn editor() -> Result<Vec<String>> {
-    let named = ["VISUAL", "EDITOR"].iter().find_map(|name| std::env::var(name).ok().filter(|v| !v.trim().is_empty()));
+    let named = ["VISUAL", "EDITOR"]
+        .iter()
+        .find_map(|name| std::env::var(name).ok().filter(|v| !v.trim().is_empty()));
     crate::transport::split_args(named.as_deref().unwrap_or("vi"))
 }

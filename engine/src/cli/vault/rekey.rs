@@ -47,9 +47,15 @@ impl Rekey {
         match wanted.or_else(|| self.new_vault_password_file.clone().map(Wanted::unnamed)) {
             Some(wanted) if !wanted.is_prompt() => {
                 let (secrets, _) = collect(&[wanted], &ask)?;
-                secrets.into_iter().next().ok_or_else(|| vec![Diagnostic::input("there is no new password")])
+                secrets
+                    .into_iter()
+                    .next()
+                    .ok_or_else(|| vec![Diagnostic::input("there is no new password")])
             }
-            wanted => Ok(Secret { id: wanted.map_or_else(|| DEFAULT_ID.to_owned(), |w| w.id), password: new_password()? }),
+            wanted => Ok(Secret {
+                id: wanted.map_or_else(|| DEFAULT_ID.to_owned(), |w| w.id),
+                password: new_password()?,
+            }),
         }
     }
 }

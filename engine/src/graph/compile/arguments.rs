@@ -14,8 +14,7 @@ use std::sync::Arc;
 const META_EXTENSIONS: [&str; 4] = [".yml", ".yaml", ".json", ""];
 
 /// Ansible's error message for an unnamed play.
-const NO_NAME: &str =
-    "A play name is required when validate_argspec is True. Alternatively, set validate_argspec to the name of an argument spec.";
+const NO_NAME: &str = "A play name is required when validate_argspec is True. Alternatively, set validate_argspec to the name of an argument spec.";
 
 /// Returns the absolute form of a path, for messages.
 fn absolute_text(path: &Path) -> String {
@@ -41,15 +40,32 @@ struct Subject<'a> {
 }
 
 impl Unfold<'_> {
-    /// Adds the step that checks the arguments of a role, if its `argument_specs` have the entry point `from`.
-    pub(super) fn validation(&mut self, instance: &Arc<RoleInstance>, from: &str, context: &Context, place: &Place) {
-        let entry = [".yml", ".yaml", ".json"].iter().find_map(|ending| from.strip_suffix(ending)).unwrap_or(from);
+    /// Adds the step that checks the arguments of a role, if its `argument_specs` have the entry
+    /// point `from`.
+    pub(super) fn validation(
+        &mut self,
+        instance: &Arc<RoleInstance>,
+        from: &str,
+        context: &Context,
+        place: &Place,
+    ) {
+        let entry = [".yml", ".yaml", ".json"]
+            .iter()
+            .find_map(|ending| from.strip_suffix(ending))
+            .unwrap_or(from);
         let role = &instance.role;
-        let Some(spec) = role.argument_specs.as_ref().and_then(|specs| specs.get(entry)) else { return };
-        let Some(options) = spec.get("options").filter(|o| o.as_map().is_some_and(|pairs| !pairs.is_empty())) else { return };
+        let Some(spec) = role.argument_specs.as_ref().and_then(|specs| specs.get(entry)) else {
+            return;
+        };
+        let Some(options) =
+            spec.get("options").filter(|o| o.as_map().is_some_and(|pairs| !pairs.is_empty()))
+        else {
+            return;
+        };
         let path = std::path::absolute(&role.path).unwrap_or_else(|_| role.path.clone());
         let name = role.name.rsplit('.').next().unwrap_or(&role.name);
-        let what = spec.get("short_description").map(|d| format!(" - {}", d.raw())).unwrap_or_default();
+        let what =
+            spec.get("short_description").map(|d| format!(" - {}", d.raw())).unwrap_or_default();
         let title = format!("Validating arguments against arg spec '{entry}'{what}");
         let subject = Subject { kind: "role", name, entry, path: &path, place };
         self.check_arguments(&subject, options, &title, context, true);
@@ -61,7 +77,9 @@ impl Unfold<'_> {
     /// If the play needs a name and has none, or if the spec does not exist.
     pub(super) fn play_validation(&mut self, context: &Context) -> Result<()> {
         let checked = self.add_play_validation(context);
-        checked.map_err(|error| Box::new(error.said_while("Error processing keyword 'validate_argspec'")))
+        checked.map_err(|error| {
+            Box::new(error.said_while("Error processing keyword 'validate_argspec'"))
+        })
     }
 
     /// Reads the play's argument spec from the `.meta` file next to the playbook and adds the
@@ -72,59 +90,125 @@ impl Unfold<'_> {
         let scope = self.scope(context);
         let value = self.compiler.templates.value(asked, &scope)?;
         let stem = play.path.with_extension("");
-        let beside: Vec<PathBuf> = META_EXTENSIONS.iter().map(|ending| PathBuf::from(format!("{}.meta{ending}", stem.display()))).collect();
+        let beside: Vec<PathBuf> = META_EXTENSIONS
+            .iter()
+            .map(|ending| PathBuf::from(format!("{}.meta{ending}", stem.display())))
+            .collect();
         let file = beside.iter().find(|path| path.is_file());
-        let no_file = || format!("A playbook meta file is required. Considered:{}", listed(&beside));
+        let no_file =
+            || format!("A playbook meta file is required. Considered:{}", listed(&beside));
         let entry = match (value.as_bool(), value.as_str()) {
             (Some(false), _) => return Ok(()),
             (_, Some(name)) if name == language::template::OMIT => return Ok(()),
             (None, Some(name)) if !name.is_empty() => name.to_owned(),
             _ => {
-                let name = play.name.as_ref().map(|name| self.compiler.templates.value(name, &scope)).transpose();
-                let name = name.map_err(|error| Box::new(error.said_while("Error processing keyword 'name'")))?;
-                let error = Diagnostic::input("`validate_argspec: true` takes the spec of the play's name, and the play has none");
-                let error = error.at(asked.place()).hint("name the play, or write the name of a spec in place of `true`");
-                let said = if file.is_some() { NO_NAME.to_owned() } else { format!("{NO_NAME} {}", no_file()) };
-                let name = name.filter(|name| !matches!(name.as_str(), Some("" | language::template::OMIT)));
+                let name = play
+                    .name
+                    .as_ref()
+                    .map(|name| self.compiler.templates.value(name, &scope))
+                    .transpose();
+                let name = name.map_err(|error| {
+                    Box::new(error.said_while("Error processing keyword 'name'"))
+                })?;
+                let error = Diagnostic::input(
+                    "`validate_argspec: true` takes the spec of the play's name, and the play has none",
+                );
+                let error = error
+                    .at(asked.place())
+                    .hint("name the play, or write the name of a spec in place of `true`");
+                let said = if file.is_some() {
+                    NO_NAME.to_owned()
+                } else {
+                    format!("{NO_NAME} {}", no_file())
+                };
+                let name = name
+                    .filter(|name| !matches!(name.as_str(), Some("" | language::template::OMIT)));
                 name.ok_or_else(|| error.said(said))?.to_string()
             }
         };
         let Some(path) = file else {
-            let error = Diagnostic::input("`validate_argspec` needs a file with `argument_specs` beside the playbook").at(asked.place());
+            let error = Diagnostic::input(
+                "`validate_argspec` needs a file with `argument_specs` beside the playbook",
+            )
+            .at(asked.place());
             let error = error.note(format!("looked for {}", language::files::listed(&beside)));
             return Err(Box::new(error.said(no_file())));
         };
         let document = self.compiler.loader.document(path)?;
         let specs = document.as_ref().and_then(|document| document.get("argument_specs"));
         let Some(spec) = specs.and_then(|specs| specs.get(&entry)) else {
-            let known: Vec<&str> = specs.and_then(Node::as_map).unwrap_or_default().iter().filter_map(|(name, _)| name.as_str()).collect();
-            let error = Diagnostic::input(format!("`{}` has no argument spec `{entry}`", path.display())).at(asked.place());
-            let error = error.said(format!("No argument spec named '{entry}' in {}.", absolute_text(path))).nearest(&entry, known);
-            return Err(Box::new(error.hint(format!("write at least `argument_specs: {{{entry}: {{options: {{}}}}}}`"))));
+            let known: Vec<&str> = specs
+                .and_then(Node::as_map)
+                .unwrap_or_default()
+                .iter()
+                .filter_map(|(name, _)| name.as_str())
+                .collect();
+            let error =
+                Diagnostic::input(format!("`{}` has no argument spec `{entry}`", path.display()))
+                    .at(asked.place());
+            let error = error
+                .said(format!("No argument spec named '{entry}' in {}.", absolute_text(path)))
+                .nearest(&entry, known);
+            return Err(Box::new(error.hint(format!(
+                "write at least `argument_specs: {{{entry}: {{options: {{}}}}}}`"
+            ))));
         };
         let none = Node::new(spec.place().clone(), Data::Map(Vec::new()));
         let path = std::path::absolute(path).unwrap_or_else(|_| path.clone());
-        let subject = Subject { kind: "play", name: &entry, entry: &entry, path: &path, place: asked.place() };
+        let subject = Subject {
+            kind: "play",
+            name: &entry,
+            entry: &entry,
+            path: &path,
+            place: asked.place(),
+        };
         let title = format!("Validating arguments against arg spec {entry}");
         let is_tagged = !play.keywords.tags.is_empty();
-        self.check_arguments(&subject, spec.get("options").unwrap_or(&none), &title, context, !is_tagged);
+        self.check_arguments(
+            &subject,
+            spec.get("options").unwrap_or(&none),
+            &title,
+            context,
+            !is_tagged,
+        );
         Ok(())
     }
 
     /// Adds a `validate_argument_spec` step that checks variables against `options`. If `always` is
     /// true, the step is tagged `always`.
-    fn check_arguments(&mut self, subject: &Subject<'_>, options: &Node, title: &str, context: &Context, always: bool) {
+    fn check_arguments(
+        &mut self,
+        subject: &Subject<'_>,
+        options: &Node,
+        title: &str,
+        context: &Context,
+        always: bool,
+    ) {
         let text = |text: &str| Node::new(subject.place.clone(), Data::Str(text.into()));
         let literal = |node: Node| Node::new(node.place().clone(), Data::Unsafe(node));
         let path = subject.path.display().to_string();
-        let around = [("type", subject.kind), ("name", subject.name), ("argument_spec_name", subject.entry), ("path", &path)];
+        let around = [
+            ("type", subject.kind),
+            ("name", subject.name),
+            ("argument_spec_name", subject.entry),
+            ("path", &path),
+        ];
         let around = around.map(|(key, value)| (text(key), text(value))).to_vec();
         let args = vec![
             ("argument_spec".to_string(), literal(options.clone())),
-            ("validate_args_context".to_string(), literal(Node::new(subject.place.clone(), Data::Map(around)))),
+            (
+                "validate_args_context".to_string(),
+                literal(Node::new(subject.place.clone(), Data::Map(around))),
+            ),
         ];
         let title = literal(text(title));
-        let task = own_task("ansible.builtin.validate_argument_spec", subject.place.clone(), subject.path, title, args);
+        let task = own_task(
+            "ansible.builtin.validate_argument_spec",
+            subject.place.clone(),
+            subject.path,
+            title,
+            args,
+        );
         let mut own = context.clone();
         if always && !own.tags.iter().any(|t| t == "always") {
             own.tags.push("always".into());

@@ -24,7 +24,12 @@ fn candidates(name: &str, context: &Context, play: &PlayInstance) -> Vec<PathBuf
 }
 
 /// Builds the error for a task file that was not found, or that a planned task would create.
-pub fn missing_file(name: &str, context: &Context, play: &PlayInstance, place: &Place) -> Box<Diagnostic> {
+pub fn missing_file(
+    name: &str,
+    context: &Context,
+    play: &PlayInstance,
+    place: &Place,
+) -> Box<Diagnostic> {
     if let Found::Open(why) = planned::first(candidates(name, context, play), true) {
         return Box::new(Diagnostic::new(Kind::Unknown, why).at(place));
     }
@@ -33,6 +38,11 @@ pub fn missing_file(name: &str, context: &Context, play: &PlayInstance, place: &
     let near = paths.iter().find_map(|path| language::files::near(path));
     error = error.note(format!("looked for {}", language::files::listed(&paths)));
     error.hints.extend(near.map(|near| format!("did you mean `{near}`?")));
-    let last = paths.last().map(|path| std::path::absolute(path).unwrap_or_else(|_| path.clone()).display().to_string());
-    Box::new(error.said(format!("Could not find or access '{}' on the Ansible Controller.", last.unwrap_or_default())))
+    let last = paths.last().map(|path| {
+        std::path::absolute(path).unwrap_or_else(|_| path.clone()).display().to_string()
+    });
+    Box::new(error.said(format!(
+        "Could not find or access '{}' on the Ansible Controller.",
+        last.unwrap_or_default()
+    )))
 }

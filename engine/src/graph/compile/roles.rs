@@ -34,11 +34,25 @@ pub struct RoleCall {
 }
 
 impl RoleCall {
-    /// Returns a key that is equal for calls that expand to the same steps. Any argument may be a template that differs between hosts, so
-    /// the pattern is exhaustive: a new field does not compile until it is considered here.
+    /// Returns a key that is equal for calls that expand to the same steps. Any argument may be a
+    /// template that differs between hosts, so the pattern is exhaustive: a new field does not
+    /// compile until it is considered here.
     pub(crate) fn key(&self) -> String {
-        let RoleCall { name, tasks_from, handlers_from, vars_from, defaults_from, public, repeats, validates, place: _ } = self;
-        format!("{:?}", (name, tasks_from, handlers_from, vars_from, defaults_from, public, repeats, validates))
+        let RoleCall {
+            name,
+            tasks_from,
+            handlers_from,
+            vars_from,
+            defaults_from,
+            public,
+            repeats,
+            validates,
+            place: _,
+        } = self;
+        format!(
+            "{:?}",
+            (name, tasks_from, handlers_from, vars_from, defaults_from, public, repeats, validates)
+        )
     }
 }
 
@@ -54,7 +68,11 @@ impl Unfold<'_> {
         };
         let name = match text("name")?.or(text("role")?) {
             Some(name) => name,
-            None => return Err(Box::new(Diagnostic::input("`import_role` needs the argument `name`").at(&task.place))),
+            None => {
+                return Err(Box::new(
+                    Diagnostic::input("`import_role` needs the argument `name`").at(&task.place),
+                ));
+            }
         };
         Ok(RoleCall {
             name,
@@ -69,13 +87,18 @@ impl Unfold<'_> {
         })
     }
 
-    pub(super) fn load_role(&self, name: &str, context: &Context, place: &Place) -> Result<Arc<crate::playbook::Role>> {
+    pub(super) fn load_role(
+        &self,
+        name: &str,
+        context: &Context,
+        place: &Place,
+    ) -> Result<Arc<crate::playbook::Role>> {
         let near = context.role.as_ref().and_then(|r| r.role.path.parent());
         self.compiler.loader.role(name, &self.play.dir, near).map_err(|e| e.at(place).into())
     }
 
-    /// Expands an imported or included role into steps: its dependencies, the check of its arguments, then its tasks. Also registers its
-    /// handlers and, if it is public, its variables.
+    /// Expands an imported or included role into steps: its dependencies, the check of its
+    /// arguments, then its tasks. Also registers its handlers and, if it is public, its variables.
     pub(super) fn call_role(&mut self, call: &RoleCall, context: &Context) -> Result<()> {
         self.depth += 1;
         if self.depth > DEPTH {
@@ -126,7 +149,12 @@ impl Unfold<'_> {
     }
 
     /// Adds the handlers of a role's handler file `from` to those of the play.
-    pub(super) fn role_handlers(&mut self, instance: &Arc<RoleInstance>, from: &str, context: &Context) -> Result<()> {
+    pub(super) fn role_handlers(
+        &mut self,
+        instance: &Arc<RoleInstance>,
+        from: &str,
+        context: &Context,
+    ) -> Result<()> {
         let context = in_dir(context, &instance.role.path.join("handlers/main.yml"));
         for item in instance.role.handlers(from)? {
             self.out.handlers.push((item, context.clone()));
@@ -135,7 +163,12 @@ impl Unfold<'_> {
     }
 
     /// Expands a role's task file `from` into steps.
-    pub(super) fn role_tasks(&mut self, instance: &Arc<RoleInstance>, from: &str, context: &Context) -> Result<()> {
+    pub(super) fn role_tasks(
+        &mut self,
+        instance: &Arc<RoleInstance>,
+        from: &str,
+        context: &Context,
+    ) -> Result<()> {
         let items = instance.role.tasks(from)?;
         self.items(&items, &in_dir(context, &instance.role.path.join("tasks/main.yml")))
     }
@@ -172,7 +205,10 @@ impl Unfold<'_> {
             role: role.clone(),
         };
         if !role.allow_duplicates {
-            instance.first = read(&self.play.used).iter().find(|other| other.is_repeated_by(&instance, &used.keywords)).map(RoleRun::root);
+            instance.first = read(&self.play.used)
+                .iter()
+                .find(|other| other.is_repeated_by(&instance, &used.keywords))
+                .map(RoleRun::root);
             instance.once = instance.first.is_some();
         }
         let instance = Arc::new(instance);
@@ -186,7 +222,10 @@ impl Unfold<'_> {
         if instance.first.is_none() {
             // Record this only after resolving dependencies, so that a role that depends on itself
             // is an error and not a duplicate.
-            write(&self.play.used).push(RoleRun { instance: instance.clone(), keywords: Some(used.keywords.clone()) });
+            write(&self.play.used).push(RoleRun {
+                instance: instance.clone(),
+                keywords: Some(used.keywords.clone()),
+            });
             if self.compiler.private_roles != Some(true) {
                 write(&self.play.roles).push(instance.clone());
             }

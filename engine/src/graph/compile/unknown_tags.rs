@@ -1,4 +1,5 @@
-//! Finds tags in `--tags` and `--skip-tags` that no task has. A typo in `--skip-tags` runs the tasks that it was meant to skip.
+//! Finds tags in `--tags` and `--skip-tags` that no task has. A typo in `--skip-tags` runs the
+//! tasks that it was meant to skip.
 
 use super::{Compiler, task_file};
 use crate::graph::Context;
@@ -10,7 +11,8 @@ use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// The tags that were seen while plays were compiled, and the dynamic includes that may contain more.
+/// The tags that were seen while plays were compiled, and the dynamic includes that may contain
+/// more.
 #[derive(Default)]
 pub(super) struct TagSurvey {
     tags: BTreeSet<String>,
@@ -18,7 +20,8 @@ pub(super) struct TagSurvey {
 }
 
 impl TagSurvey {
-    /// Records a task, whether or not the tags select it. `context` includes the task's own keywords.
+    /// Records a task, whether or not the tags select it. `context` includes the task's own
+    /// keywords.
     pub(super) fn add(&mut self, task: &Arc<Task>, context: &Context, play: &Arc<PlayInstance>) {
         self.tags.extend(context.tags.iter().cloned());
         if short_name(&task.action.module).starts_with("include") {
@@ -28,11 +31,18 @@ impl TagSurvey {
 }
 
 impl Compiler {
-    /// Returns a warning for each selected or skipped tag that no task has. Call it after every play has been compiled; later calls return
-    /// nothing.
+    /// Returns a warning for each selected or skipped tag that no task has. Call it after every
+    /// play has been compiled; later calls return nothing.
     pub(crate) fn unknown_tags(&self) -> Vec<Diagnostic> {
-        let Some(TagSurvey { tags, includes }) = lock(&self.tag_survey).take() else { return Vec::new() };
-        let mut search = IncludeSearch { loader: &self.loader, tags, visited: HashSet::new(), is_complete: true };
+        let Some(TagSurvey { tags, includes }) = lock(&self.tag_survey).take() else {
+            return Vec::new();
+        };
+        let mut search = IncludeSearch {
+            loader: &self.loader,
+            tags,
+            visited: HashSet::new(),
+            is_complete: true,
+        };
         if self.selection.named().any(|(_, tag)| !search.tags.contains(tag)) {
             includes.iter().for_each(|(task, context, play)| search.task(task, context, play));
         }
@@ -53,9 +63,11 @@ struct IncludeSearch<'a> {
 
 impl IncludeSearch<'_> {
     fn warning(&self, option: &str, tag: &str) -> Diagnostic {
-        let mut warning = Diagnostic::input(format!("no task has the tag `{tag}`, which `{option}` names"));
+        let mut warning =
+            Diagnostic::input(format!("no task has the tag `{tag}`, which `{option}` names"));
         if !self.is_complete {
-            warning = warning.note("some includes are only resolved during the run and were not searched");
+            warning = warning
+                .note("some includes are only resolved during the run and were not searched");
         }
         warning.nearest(tag, self.tags.iter().map(String::as_str))
     }
@@ -77,7 +89,9 @@ impl IncludeSearch<'_> {
                 }
                 Item::Block(block) => {
                     block.keywords.tags.iter().for_each(|tags| self.add_tags(tags));
-                    [&block.body, &block.rescue, &block.always].into_iter().for_each(|items| self.items(items, context, play));
+                    [&block.body, &block.rescue, &block.always]
+                        .into_iter()
+                        .for_each(|items| self.items(items, context, play));
                 }
             }
         }
@@ -85,22 +99,37 @@ impl IncludeSearch<'_> {
 
     /// Searches what a task includes or imports, if anything.
     fn task(&mut self, task: &Task, context: &Context, play: &PlayInstance) {
-        let argument = |name: &str| task.action.args.iter().find(|(key, _)| key == name).map(|(_, value)| value);
+        let argument = |name: &str| {
+            task.action.args.iter().find(|(key, _)| key == name).map(|(_, value)| value)
+        };
         let text = |node: Option<&Node>| node.map(|node| node.raw().to_string());
         match short_name(&task.action.module) {
             "include" | "include_tasks" | "import_tasks" => {
-                self.task_files(&text(argument("file").or(task.action.free_form.as_ref())).unwrap_or_default(), context, play);
+                self.task_files(
+                    &text(argument("file").or(task.action.free_form.as_ref())).unwrap_or_default(),
+                    context,
+                    play,
+                );
             }
             "include_role" | "import_role" => {
                 let tasks_from = text(argument("tasks_from")).unwrap_or_else(|| "main".to_owned());
-                self.role(&text(argument("name").or(argument("role"))).unwrap_or_default(), &tasks_from, context, play);
+                self.role(
+                    &text(argument("name").or(argument("role"))).unwrap_or_default(),
+                    &tasks_from,
+                    context,
+                    play,
+                );
             }
             _ => return,
         }
-        argument("apply").and_then(|apply| apply.get("tags")).into_iter().for_each(|tags| self.add_tags(tags));
+        argument("apply")
+            .and_then(|apply| apply.get("tags"))
+            .into_iter()
+            .for_each(|tags| self.add_tags(tags));
     }
 
-    /// Searches the task file `name`. For a template such as `setup-{{ os }}.yml`, searches every file that it might name.
+    /// Searches the task file `name`. For a template such as `setup-{{ os }}.yml`, searches every
+    /// file that it might name.
     fn task_files(&mut self, name: &str, context: &Context, play: &PlayInstance) {
         let Some((prefix, _)) = name.split_once("{{") else {
             return match task_file(name, context, play) {
@@ -111,13 +140,23 @@ impl IncludeSearch<'_> {
         self.is_complete = false;
         let (directory, stem) = prefix.rsplit_once('/').unwrap_or(("", prefix));
         let is_candidate = |path: &PathBuf| {
-            let has_stem = path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(stem));
-            has_stem && path.extension().is_some_and(|extension| extension == "yml" || extension == "yaml")
+            let has_stem =
+                path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(stem));
+            has_stem
+                && path
+                    .extension()
+                    .is_some_and(|extension| extension == "yml" || extension == "yaml")
         };
         let base = context.dirs.last().unwrap_or(&play.dir);
         // A directory that cannot be listed has no candidates.
-        let entries = std::fs::read_dir(Path::new(".").join(base).join(directory)).into_iter().flatten().flatten();
-        entries.map(|entry| entry.path()).filter(is_candidate).for_each(|path| self.file(&path, context, play));
+        let entries = std::fs::read_dir(Path::new(".").join(base).join(directory))
+            .into_iter()
+            .flatten()
+            .flatten();
+        entries
+            .map(|entry| entry.path())
+            .filter(is_candidate)
+            .for_each(|path| self.file(&path, context, play));
     }
 
     fn file(&mut self, path: &Path, context: &Context, play: &PlayInstance) {
@@ -146,7 +185,11 @@ impl IncludeSearch<'_> {
         match role.file("tasks", tasks_from) {
             Ok(Some(path)) => self.file(&path, context, play),
             Ok(None) if tasks_from == "main" => {}
-            _ => self.task_files(tasks_from, &super::in_dir(context, &role.path.join("tasks/main.yml")), play),
+            _ => self.task_files(
+                tasks_from,
+                &super::in_dir(context, &role.path.join("tasks/main.yml")),
+                play,
+            ),
         }
     }
 }

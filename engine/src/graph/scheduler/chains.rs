@@ -37,7 +37,8 @@ where
     F: Fn(N, Continuation) -> BoxFuture<'static, Growth<N, E>> + Send + Sync + 'static,
 {
     let mut waiting = Waiting::default();
-    let mut ready: Vec<NodeIndex> = dag.node_indices().filter(|node| waiting.look_at(&dag, *node)).collect();
+    let mut ready: Vec<NodeIndex> =
+        dag.node_indices().filter(|node| waiting.look_at(&dag, *node)).collect();
     let (branches, mut branched) = unbounded_channel();
     let walk = Arc::new(Walk { graph: Mutex::new((dag, waiting)), run, branches });
     let mut chains = JoinSet::new();
@@ -135,15 +136,28 @@ mod tests {
         const NODES: usize = 3000;
         // Chains that branch and join throughout. A third of the nodes release their successors
         // early.
-        let before = |node: usize| [node.checked_sub(7), node.checked_sub(1 + node % 31).filter(|_| node.is_multiple_of(5))];
-        let edges = (0..NODES).flat_map(|node| before(node).into_iter().flatten().map(move |other| (other, node)));
-        let released: Arc<Vec<AtomicUsize>> = Arc::new((0..NODES).map(|_| AtomicUsize::new(0)).collect());
+        let before = |node: usize| {
+            [
+                node.checked_sub(7),
+                node.checked_sub(1 + node % 31).filter(|_| node.is_multiple_of(5)),
+            ]
+        };
+        let edges = (0..NODES)
+            .flat_map(|node| before(node).into_iter().flatten().map(move |other| (other, node)));
+        let released: Arc<Vec<AtomicUsize>> =
+            Arc::new((0..NODES).map(|_| AtomicUsize::new(0)).collect());
         let (counts, ended) = (released.clone(), Arc::new(AtomicUsize::new(0)));
         let ends = ended.clone();
         walk_in_chains(graph(NODES, edges), move |node, way| {
             let (counts, ends) = (counts.clone(), ends.clone());
             Box::pin(async move {
-                assert!(before(node).into_iter().flatten().all(|other| counts[other].load(Ordering::SeqCst) == 1), "{node}");
+                assert!(
+                    before(node)
+                        .into_iter()
+                        .flatten()
+                        .all(|other| counts[other].load(Ordering::SeqCst) == 1),
+                    "{node}"
+                );
                 tokio::task::yield_now().await;
                 counts[node].fetch_add(1, Ordering::SeqCst);
                 if node.is_multiple_of(3) {
@@ -161,7 +175,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_chain_stays_in_its_task_while_it_overlaps_and_grows() {
-        let (seen, last_began) = (Arc::new(Mutex::new(Vec::new())), Arc::new(tokio::sync::Notify::new()));
+        let (seen, last_began) =
+            (Arc::new(Mutex::new(Vec::new())), Arc::new(tokio::sync::Notify::new()));
         let log = seen.clone();
         walk_in_chains(graph(5, [(0, 1), (1, 2), (2, 3), (2, 4)]), move |node, way| {
             let (log, last_began) = (log.clone(), last_began.clone());

@@ -25,7 +25,9 @@ pub struct Search {
 impl Api {
     /// Returns the base URL of the server's role API (v1), or fails if it has none.
     fn roles_url(&self) -> Result<String> {
-        self.roots()?.roles.ok_or_else(|| Box::new(self.odd(&self.server.url, "it has no API for roles")))
+        self.roots()?
+            .roles
+            .ok_or_else(|| Box::new(self.odd(&self.server.url, "it has no API for roles")))
     }
 
     /// Searches for roles and returns their names and descriptions.
@@ -45,11 +47,23 @@ impl Api {
             url.extend(value.iter().map(|value| format!("&{name}={}", escaped(value))));
         }
         let json = self.server.json(&url)?.unwrap_or_default();
-        let results = json["results"].as_array().ok_or_else(|| Box::new(self.odd(&url, "that is no list")))?;
+        let results = json["results"]
+            .as_array()
+            .ok_or_else(|| Box::new(self.odd(&url, "that is no list")))?;
         let text = |value: &Json| value.as_str().unwrap_or_default().to_owned();
-        let owner =
-            |role: &Json| role["username"].as_str().or(role["summary_fields"]["namespace"]["name"].as_str()).unwrap_or_default().to_owned();
-        Ok(results.iter().map(|role| (format!("{}.{}", owner(role), text(&role["name"])), text(&role["description"]))).collect())
+        let owner = |role: &Json| {
+            role["username"]
+                .as_str()
+                .or(role["summary_fields"]["namespace"]["name"].as_str())
+                .unwrap_or_default()
+                .to_owned()
+        };
+        Ok(results
+            .iter()
+            .map(|role| {
+                (format!("{}.{}", owner(role), text(&role["name"])), text(&role["description"]))
+            })
+            .collect())
     }
 
     /// Returns the server's full record of a role, or `None` if it does not have the role.
@@ -58,7 +72,12 @@ impl Api {
     /// Fails if the request fails or the response is malformed.
     pub fn describe_role(&self, name: &str) -> Result<Option<Json>> {
         let (owner, short) = name.split_once('.').unwrap_or(("", name));
-        let url = format!("{}roles/?owner__username={}&name={}", self.roles_url()?, escaped(owner), escaped(short));
+        let url = format!(
+            "{}roles/?owner__username={}&name={}",
+            self.roles_url()?,
+            escaped(owner),
+            escaped(short)
+        );
         let json = self.server.json(&url)?.unwrap_or_default();
         Ok(json["results"].as_array().and_then(|results| results.first()).cloned())
     }
@@ -68,20 +87,39 @@ impl Api {
     ///
     /// # Errors
     /// Fails if the server rejects the request.
-    pub fn import_role(&self, user: &str, repository: &str, branch: Option<&str>, name: Option<&str>) -> Result<Vec<Json>> {
+    pub fn import_role(
+        &self,
+        user: &str,
+        repository: &str,
+        branch: Option<&str>,
+        name: Option<&str>,
+    ) -> Result<Vec<Json>> {
         let url = format!("{}imports/", self.roles_url()?);
-        let mut fields = vec![("github_user", user), ("github_repo", repository), ("github_reference", branch.unwrap_or_default())];
+        let mut fields = vec![
+            ("github_user", user),
+            ("github_repo", repository),
+            ("github_reference", branch.unwrap_or_default()),
+        ];
         fields.extend(name.map(|name| ("alternate_role_name", name)));
         let json = self.send("POST", &url, &fields)?;
-        json["results"].as_array().cloned().ok_or_else(|| Box::new(self.odd(&url, "it names no import")))
+        json["results"]
+            .as_array()
+            .cloned()
+            .ok_or_else(|| Box::new(self.odd(&url, "it names no import")))
     }
 
     /// Sends a mutating request with form-encoded fields.
     fn send(&self, method: &str, url: &str, fields: &[(&str, &str)]) -> Result<Json> {
-        let body = fields.iter().map(|(name, value)| format!("{name}={}", escaped(value))).collect::<Vec<_>>().join("&");
+        let body = fields
+            .iter()
+            .map(|(name, value)| format!("{name}={}", escaped(value)))
+            .collect::<Vec<_>>()
+            .join("&");
         let mut request = self.server.request(url)?;
         if !fields.is_empty() {
-            request.headers.push(("Content-Type".into(), "application/x-www-form-urlencoded".into()));
+            request
+                .headers
+                .push(("Content-Type".into(), "application/x-www-form-urlencoded".into()));
         }
         let body = (!fields.is_empty()).then(|| body.into_bytes());
         let answer = self.server.ask(Request { method: method.into(), body, ..request })?;
@@ -96,9 +134,20 @@ impl Api {
     ///
     /// # Errors
     /// Fails if the server rejects the request.
-    pub fn add_integration(&self, source: &str, user: &str, repository: &str, secret: &str) -> Result<()> {
+    pub fn add_integration(
+        &self,
+        source: &str,
+        user: &str,
+        repository: &str,
+        secret: &str,
+    ) -> Result<()> {
         let url = format!("{}notification_secrets/", self.roles_url()?);
-        let fields = [("source", source), ("github_user", user), ("github_repo", repository), ("secret", secret)];
+        let fields = [
+            ("source", source),
+            ("github_user", user),
+            ("github_repo", repository),
+            ("secret", secret),
+        ];
         self.send("POST", &url, &fields).map(drop)
     }
 
@@ -118,7 +167,8 @@ impl Api {
     /// # Errors
     /// Fails if the server rejects the request.
     pub fn remove_integration(&self, number: u64) -> Result<()> {
-        self.send("DELETE", &format!("{}notification_secrets/{number}/", self.roles_url()?), &[]).map(drop)
+        self.send("DELETE", &format!("{}notification_secrets/{number}/", self.roles_url()?), &[])
+            .map(drop)
     }
 
     /// Removes a repository's roles from the server and returns their names.
@@ -126,10 +176,19 @@ impl Api {
     /// # Errors
     /// Fails if the server rejects the request.
     pub fn remove_role(&self, user: &str, repository: &str) -> Result<Vec<String>> {
-        let url = format!("{}removerole/?github_user={}&github_repo={}", self.roles_url()?, escaped(user), escaped(repository));
+        let url = format!(
+            "{}removerole/?github_user={}&github_repo={}",
+            self.roles_url()?,
+            escaped(user),
+            escaped(repository)
+        );
         let json = self.send("DELETE", &url, &[])?;
         let removed = json["deleted_roles"].as_array().into_iter().flatten();
-        Ok(removed.filter_map(|role| Some(format!("{}.{}", role["namespace"].as_str()?, role["name"].as_str()?))).collect())
+        Ok(removed
+            .filter_map(|role| {
+                Some(format!("{}.{}", role["namespace"].as_str()?, role["name"].as_str()?))
+            })
+            .collect())
     }
 
     /// Returns the status of one role import by ID, or of a repository's recent imports.
@@ -140,11 +199,17 @@ impl Api {
         let root = self.roles_url()?;
         let url = match which {
             ImportQuery::Number(number) => format!("{root}imports?id={number}"),
-            ImportQuery::Of(user, repository) => format!("{root}imports?github_user={}&github_repo={}", escaped(user), escaped(repository)),
+            ImportQuery::Of(user, repository) => format!(
+                "{root}imports?github_user={}&github_repo={}",
+                escaped(user),
+                escaped(repository)
+            ),
         };
         let json = self.server.json(&url)?.unwrap_or_default();
         let found = json["results"].as_array().filter(|results| !results.is_empty()).cloned();
-        found.ok_or_else(|| Box::new(Diagnostic::input(format!("{} knows no such import", self.server.name))))
+        found.ok_or_else(|| {
+            Box::new(Diagnostic::input(format!("{} knows no such import", self.server.name)))
+        })
     }
 }
 

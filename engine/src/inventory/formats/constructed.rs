@@ -23,8 +23,14 @@ impl Scope for HostScope {
     fn lookup(&self, name: &str) -> Option<Binding> {
         match name {
             "inventory_hostname" => return Some(Binding::Value(Value::str(&self.host))),
-            "inventory_hostname_short" => return Some(Binding::Value(Value::str(self.host.split('.').next().unwrap_or_default()))),
-            "group_names" => return Some(Binding::Value(self.inventory.groups_of(&self.host).into())),
+            "inventory_hostname_short" => {
+                return Some(Binding::Value(Value::str(
+                    self.host.split('.').next().unwrap_or_default(),
+                )));
+            }
+            "group_names" => {
+                return Some(Binding::Value(self.inventory.groups_of(&self.host).into()));
+            }
             _ => {}
         }
         if let Some(value) = self.extra.get(name).or_else(|| self.facts.get(name)) {
@@ -34,7 +40,11 @@ impl Scope for HostScope {
         layers.iter().rev().find_map(|layer| layer.get(name)).map(Var::binding)
     }
     fn names(&self) -> Vec<String> {
-        self.inventory.variables(&self.host, Some(&self.inventory.beside)).iter().flat_map(|layer| layer.keys().cloned()).collect()
+        self.inventory
+            .variables(&self.host, Some(&self.inventory.beside))
+            .iter()
+            .flat_map(|layer| layer.keys().cloned())
+            .collect()
     }
     fn search_path(&self, _kind: &str) -> Vec<PathBuf> {
         Vec::new()
@@ -43,13 +53,21 @@ impl Scope for HostScope {
 
 /// Returns the template scope of a host outside a run.
 pub(in crate::inventory) fn scope_of(inventory: &Arc<Inventory>, host: &str) -> Arc<dyn Scope> {
-    Arc::new(HostScope { inventory: inventory.clone(), host: host.to_owned(), extra: Arc::default(), facts: Arc::default() })
+    Arc::new(HostScope {
+        inventory: inventory.clone(),
+        host: host.to_owned(),
+        extra: Arc::default(),
+        facts: Arc::default(),
+    })
 }
 
 /// Sanitises a group name as Ansible's inventory plugins do, replacing invalid characters with `_`.
 /// With `dashes`, keeps dashes and a leading digit, like the legacy `ec2.py` script.
 pub(in crate::inventory) fn safe(name: &str, dashes: bool) -> String {
-    let mut out: String = name.chars().map(|c| if c.is_alphanumeric() || c == '_' || dashes && c == '-' { c } else { '_' }).collect();
+    let mut out: String = name
+        .chars()
+        .map(|c| if c.is_alphanumeric() || c == '_' || dashes && c == '-' { c } else { '_' })
+        .collect();
     if !dashes && out.starts_with(|c: char| c.is_ascii_digit()) {
         out.replace_range(..1, "_");
     }
@@ -64,7 +82,8 @@ pub(crate) fn constructed(config: &Node, draft: &mut InventoryBuilder) -> Result
     if options.flag("use_vars_plugins", false)? {
         draft.read_folders();
     }
-    let hosts: Vec<KnownHost> = draft.inventory.hosts.keys().map(|host| (host.clone(), Arc::default())).collect();
+    let hosts: Vec<KnownHost> =
+        draft.inventory.hosts.keys().map(|host| (host.clone(), Arc::default())).collect();
     of_hosts(&options, &hosts, draft)
 }
 
@@ -73,13 +92,21 @@ pub(crate) type KnownHost = (String, Arc<Map>);
 
 /// Applies `compose`, `groups` and `keyed_groups` to these hosts only, such as those that another
 /// plugin found.
-pub(in crate::inventory) fn of_hosts(options: &Options<'_>, hosts: &[KnownHost], draft: &mut InventoryBuilder) -> Result<()> {
+pub(in crate::inventory) fn of_hosts(
+    options: &Options<'_>,
+    hosts: &[KnownHost],
+    draft: &mut InventoryBuilder,
+) -> Result<()> {
     let construction = Construction {
         options,
         strict: options.flag("strict", false)?,
         dashes: options.flag("use_contrib_script_compatible_sanitization", false)?,
         leads: options.flag("leading_separator", true)?,
-        extra: if options.flag("use_extra_vars", false)? { options.reading.extra.clone() } else { Arc::default() },
+        extra: if options.flag("use_extra_vars", false)? {
+            options.reading.extra.clone()
+        } else {
+            Arc::default()
+        },
     };
     // Group membership is finalised later, but expressions can already see each host's current
     // groups.
@@ -112,10 +139,19 @@ struct Construction<'a> {
 
 impl Construction<'_> {
     /// Returns each host's name with the variables that expressions see for it.
-    fn scopes(&self, hosts: &[KnownHost], draft: &InventoryBuilder) -> Vec<(String, Arc<dyn Scope>)> {
+    fn scopes(
+        &self,
+        hosts: &[KnownHost],
+        draft: &InventoryBuilder,
+    ) -> Vec<(String, Arc<dyn Scope>)> {
         let inventory = Arc::new(draft.inventory.clone());
         let scope = |(host, facts): &KnownHost| {
-            let names = HostScope { inventory: inventory.clone(), host: host.clone(), extra: self.extra.clone(), facts: facts.clone() };
+            let names = HostScope {
+                inventory: inventory.clone(),
+                host: host.clone(),
+                extra: self.extra.clone(),
+                facts: facts.clone(),
+            };
             (host.clone(), Arc::new(names) as Arc<dyn Scope>)
         };
         hosts.iter().map(scope).collect()
@@ -131,7 +167,11 @@ impl Construction<'_> {
     }
 
     /// Evaluates `compose` for each host. Returns host, variable name and value.
-    fn composed(&self, hosts: &[KnownHost], draft: &InventoryBuilder) -> Result<Vec<(String, String, Value)>> {
+    fn composed(
+        &self,
+        hosts: &[KnownHost],
+        draft: &InventoryBuilder,
+    ) -> Result<Vec<(String, String, Value)>> {
         let mut out = Vec::new();
         let wanted = self.options.file.get("compose").and_then(Node::as_map).unwrap_or_default();
         for (host, scope) in self.scopes(hosts, draft) {
@@ -145,14 +185,21 @@ impl Construction<'_> {
     }
 
     /// Evaluates `groups` and `keyed_groups` for each host. Returns host, group and parent group.
-    fn groups(&self, hosts: &[KnownHost], draft: &InventoryBuilder) -> Result<Vec<GroupAssignment>> {
+    fn groups(
+        &self,
+        hosts: &[KnownHost],
+        draft: &InventoryBuilder,
+    ) -> Result<Vec<GroupAssignment>> {
         let mut out = Vec::new();
         let conditions = self.options.file.get("groups").and_then(Node::as_map).unwrap_or_default();
-        let keyed = self.options.file.get("keyed_groups").and_then(Node::as_list).unwrap_or_default();
+        let keyed =
+            self.options.file.get("keyed_groups").and_then(Node::as_list).unwrap_or_default();
         for (host, scope) in self.scopes(hosts, draft) {
             for (name, condition) in conditions {
                 match self.options.templates.condition(condition, &scope) {
-                    Ok(Condition::True) => out.push((host.clone(), safe(&name.raw().to_string(), self.dashes), None)),
+                    Ok(Condition::True) => {
+                        out.push((host.clone(), safe(&name.raw().to_string(), self.dashes), None))
+                    }
                     Err(error) if self.strict => return Err(error),
                     _ => {}
                 }
@@ -169,12 +216,17 @@ impl Construction<'_> {
     /// Returns the groups for one `keyed_groups` entry, with their parents.
     fn keyed(&self, entry: &Node, scope: &Arc<dyn Scope>) -> Result<Vec<(String, Option<String>)>> {
         let Some(key) = entry.get("key") else {
-            return Err(Box::new(Diagnostic::input("an entry of `keyed_groups` needs the key `key`").at(entry.place())));
+            return Err(Box::new(
+                Diagnostic::input("an entry of `keyed_groups` needs the key `key`")
+                    .at(entry.place()),
+            ));
         };
         let Some(value) = self.evaluate(key, scope)? else { return Ok(Vec::new()) };
-        let text = |name: &str| entry.get(name).filter(|n| !n.is_null()).map(|n| n.raw().to_string());
+        let text =
+            |name: &str| entry.get(name).filter(|n| !n.is_null()).map(|n| n.raw().to_string());
         let prefix = text("prefix").unwrap_or_default();
-        let separator = entry.get("separator").map_or_else(|| "_".to_owned(), |s| s.raw().to_string());
+        let separator =
+            entry.get("separator").map_or_else(|| "_".to_owned(), |s| s.raw().to_string());
         let usual = text("default_value");
         let trailing = self.options.flag_of(entry, "trailing_separator", true)?;
         let names = raw_names(&value, &separator, usual.as_deref(), trailing).ok_or_else(|| {
@@ -197,14 +249,22 @@ impl Construction<'_> {
                 Err(_) => return Ok(Vec::new()),
             },
         };
-        Ok(names.into_iter().map(|name| (safe(&format!("{before}{name}"), self.dashes), parent.clone())).collect())
+        Ok(names
+            .into_iter()
+            .map(|name| (safe(&format!("{before}{name}"), self.dashes), parent.clone()))
+            .collect())
     }
 }
 
 /// Returns the unsanitised group names for the value of a `keyed_groups` key: a string, the items
 /// of a list, or a dictionary's keys with their values. `usual` replaces empty values. Returns
 /// `None` for other types.
-fn raw_names(value: &Value, separator: &str, usual: Option<&str>, trailing: bool) -> Option<Vec<String>> {
+fn raw_names(
+    value: &Value,
+    separator: &str,
+    usual: Option<&str>,
+    trailing: bool,
+) -> Option<Vec<String>> {
     let filled = |value: &Value| match usual {
         Some(usual) if !value.truthy() => usual.to_owned(),
         _ => value.to_string(),
@@ -212,7 +272,10 @@ fn raw_names(value: &Value, separator: &str, usual: Option<&str>, trailing: bool
     Some(match value.reveal() {
         Value::List(items) => items.iter().map(filled).collect(),
         Value::Map(pairs) => {
-            let pair = |(key, value): (&Value, &Value)| match (value.truthy() || usual.is_some(), trailing) {
+            let pair = |(key, value): (&Value, &Value)| match (
+                value.truthy() || usual.is_some(),
+                trailing,
+            ) {
                 (true, _) => format!("{key}{separator}{}", filled(value)),
                 (false, true) => format!("{key}{separator}"),
                 (false, false) => key.to_string(),
@@ -228,12 +291,21 @@ fn raw_names(value: &Value, separator: &str, usual: Option<&str>, trailing: bool
 /// The `generator` plugin: adds a host for every combination of `layers`, in the groups named by
 /// its `parents`.
 pub(crate) fn generator(config: &Node, draft: &mut InventoryBuilder) -> Result<()> {
-    let wrong = |what: &str| Box::new(Diagnostic::input(format!("the inventory plugin `generator` needs {what}")).at(config.place()));
+    let wrong = |what: &str| {
+        Box::new(
+            Diagnostic::input(format!("the inventory plugin `generator` needs {what}"))
+                .at(config.place()),
+        )
+    };
     let hosts = config.get("hosts").ok_or_else(|| wrong("`hosts`"))?;
     let name = hosts.get("name").ok_or_else(|| wrong("a `name` in `hosts`"))?;
     let layers = config.get("layers").and_then(Node::as_map).ok_or_else(|| wrong("`layers`"))?;
     let reading = draft.reading.clone();
-    let extra = if Options::new(config, &reading).flag("use_extra_vars", false)? { (*reading.extra).clone() } else { Map::default() };
+    let extra = if Options::new(config, &reading).flag("use_extra_vars", false)? {
+        (*reading.extra).clone()
+    } else {
+        Map::default()
+    };
     let mut combinations = vec![extra];
     for (layer, values) in layers {
         let values = values.as_list().ok_or_else(|| wrong("lists in `layers`"))?;
@@ -252,7 +324,11 @@ pub(crate) fn generator(config: &Node, draft: &mut InventoryBuilder) -> Result<(
         let scope: Arc<dyn Scope> = Arc::new(Pairs(Arc::new(combination)));
         let host = templates.value(name, &scope)?.to_string();
         if let Some(why) = host_names::refusal(&host) {
-            return Err(Box::new(Diagnostic::input(format!("`{}` is not a host", host.escape_debug())).at(name.place()).label(why)));
+            return Err(Box::new(
+                Diagnostic::input(format!("`{}` is not a host", host.escape_debug()))
+                    .at(name.place())
+                    .label(why),
+            ));
         }
         let generation = Generation { templates: &templates, scope };
         let groups = generation.parents(hosts, &host, draft)?;
@@ -272,7 +348,12 @@ struct Generation<'a> {
 impl Generation<'_> {
     /// Creates an element's parent groups recursively, with their variables. Returns the direct
     /// parents.
-    fn parents(&self, element: &Node, name: &str, draft: &mut InventoryBuilder) -> Result<Vec<String>> {
+    fn parents(
+        &self,
+        element: &Node,
+        name: &str,
+        draft: &mut InventoryBuilder,
+    ) -> Result<Vec<String>> {
         let mut groups = Vec::new();
         for parent in element.get("parents").and_then(Node::as_list).unwrap_or_default() {
             let Some(written) = parent.get("name") else {

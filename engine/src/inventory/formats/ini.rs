@@ -45,11 +45,18 @@ pub(crate) fn read(source: &Source, draft: &mut InventoryBuilder) {
             Section::Children(parent) => child(text, parent, &place, draft, &mut declared),
         }
     }
-    let known: Vec<String> = draft.inventory.groups.keys().filter(|g| !is_pending(g, &declared)).cloned().collect();
+    let known: Vec<String> =
+        draft.inventory.groups.keys().filter(|g| !is_pending(g, &declared)).cloned().collect();
     for (name, place, what) in &declared.used {
         if !declared.groups.contains(name) && !known.contains(name) {
-            let error = Diagnostic::input(format!("{what} the group `{name}`, which is not declared")).at(place);
-            draft.errors.push(error.nearest(name, known.iter().map(String::as_str)).hint(format!("declare it with a line `[{name}]`")));
+            let error =
+                Diagnostic::input(format!("{what} the group `{name}`, which is not declared"))
+                    .at(place);
+            draft.errors.push(
+                error
+                    .nearest(name, known.iter().map(String::as_str))
+                    .hint(format!("declare it with a line `[{name}]`")),
+            );
         }
     }
 }
@@ -59,9 +66,14 @@ fn is_pending(name: &str, declared: &Declared) -> bool {
     !declared.groups.contains(name) && declared.used.iter().any(|(used, _, _)| used == name)
 }
 
-/// Parses a section header, `[name]` or `[name:kind]`, and declares its group. Returns `None` for a host line that starts with `[`: an IPv6
-/// address or a range.
-fn header(text: &str, place: &Place, draft: &mut InventoryBuilder, declared: &mut Declared) -> Option<Section> {
+/// Parses a section header, `[name]` or `[name:kind]`, and declares its group. Returns `None` for a
+/// host line that starts with `[`: an IPv6 address or a range.
+fn header(
+    text: &str,
+    place: &Place,
+    draft: &mut InventoryBuilder,
+    declared: &mut Declared,
+) -> Option<Section> {
     let (inside, after) = text[1..].split_once(']')?;
     let after = after.trim();
     let address = inside.parse::<std::net::Ipv6Addr>().is_ok();
@@ -71,7 +83,10 @@ fn header(text: &str, place: &Place, draft: &mut InventoryBuilder, declared: &mu
     let (name, kind) = inside.split_once(':').map_or((inside, "hosts"), |(n, k)| (n, k));
     let name = name.to_owned();
     if name.is_empty() || name.contains(char::is_whitespace) {
-        draft.refuse(place, "a section is `[group]`, `[group:vars]` or `[group:children]`, without spaces");
+        draft.refuse(
+            place,
+            "a section is `[group]`, `[group:vars]` or `[group:children]`, without spaces",
+        );
     }
     let exists = draft.inventory.groups.contains_key(&name);
     Some(match kind {
@@ -95,7 +110,13 @@ fn header(text: &str, place: &Place, draft: &mut InventoryBuilder, declared: &mu
 }
 
 /// Parses a line of a `[parent:children]` section and adds that group to `parent`.
-fn child(text: &str, parent: &str, place: &Place, draft: &mut InventoryBuilder, declared: &mut Declared) {
+fn child(
+    text: &str,
+    parent: &str,
+    place: &Place,
+    draft: &mut InventoryBuilder,
+    declared: &mut Declared,
+) {
     let name = text.split('#').next().unwrap_or_default().trim();
     if name.contains(char::is_whitespace) {
         return draft.refuse(place, "a line of `children` is the name of one group");
@@ -121,7 +142,11 @@ fn variable(text: &str, group: &str, place: &Place, draft: &mut InventoryBuilder
 fn host(text: &str, group: &str, place: &Place, draft: &mut InventoryBuilder) {
     let words = match words(text) {
         Ok(words) => words,
-        Err(why) => return draft.errors.push(Diagnostic::input("cannot read this host line").at(place).label(why)),
+        Err(why) => {
+            return draft
+                .errors
+                .push(Diagnostic::input("cannot read this host line").at(place).label(why));
+        }
     };
     let Some((name, assignments)) = words.split_first() else { return };
     let names = draft.hosts(&name.text, group, &name.at(place));
@@ -150,7 +175,11 @@ impl Word {
     /// Returns the source position of this word, given that of its line.
     fn at(&self, line: &Place) -> Place {
         let number = |n: usize| u32::try_from(n).unwrap_or(u32::MAX);
-        Place { column: line.column.saturating_add(number(self.start)), length: number(self.length), ..line.clone() }
+        Place {
+            column: line.column.saturating_add(number(self.start)),
+            length: number(self.length),
+            ..line.clone()
+        }
     }
 }
 
@@ -168,12 +197,15 @@ fn words(line: &str) -> Result<Vec<Word>, String> {
         if quote.is_none() && c == '#' {
             break;
         }
-        let word = open.get_or_insert_with(|| Word { text: String::new(), start: index, length: 0 });
+        let word =
+            open.get_or_insert_with(|| Word { text: String::new(), start: index, length: 0 });
         match (quote, c) {
             (Some(q), c) if c == q => quote = None,
             (None, '\'' | '"') => quote = Some(c),
             (None, '\\') => word.text.push(chars.next().ok_or("a backslash ends the line")?.1),
-            (Some('"'), '\\') if matches!(chars.peek(), Some((_, '"' | '\\'))) => word.text.extend(chars.next().map(|(_, c)| c)),
+            (Some('"'), '\\') if matches!(chars.peek(), Some((_, '"' | '\\'))) => {
+                word.text.extend(chars.next().map(|(_, c)| c))
+            }
             _ => word.text.push(c),
         }
         word.length = chars.peek().map_or(line.chars().count(), |(next, _)| *next) - word.start;

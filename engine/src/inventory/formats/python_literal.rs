@@ -139,7 +139,8 @@ impl Reader<'_> {
     /// Returns the prefix length if a string literal starts here: `'`, `r'`, `u'`, `b'` or `rb'`.
     fn prefix(&self) -> Option<usize> {
         let letters = self.rest.find(['\'', '"'])?;
-        let known = ["", "r", "u", "b", "rb", "br"].contains(&self.rest.get(..letters)?.to_ascii_lowercase().as_str());
+        let known = ["", "r", "u", "b", "rb", "br"]
+            .contains(&self.rest.get(..letters)?.to_ascii_lowercase().as_str());
         known.then_some(letters)
     }
 
@@ -180,26 +181,40 @@ impl Reader<'_> {
             Some(rest) => (true, rest),
             None => (false, self.rest.strip_prefix('+').unwrap_or(self.rest)),
         };
-        let exponent = |i: usize| i > 0 && matches!(body.as_bytes()[i - 1], b'e' | b'E') && !body.starts_with("0x");
+        let exponent = |i: usize| {
+            i > 0 && matches!(body.as_bytes()[i - 1], b'e' | b'E') && !body.starts_with("0x")
+        };
         let end = body
             .char_indices()
-            .find(|(i, c)| !(c.is_ascii_alphanumeric() || matches!(c, '.' | '_') || (matches!(c, '+' | '-') && exponent(*i))))
+            .find(|(i, c)| {
+                !(c.is_ascii_alphanumeric()
+                    || matches!(c, '.' | '_')
+                    || (matches!(c, '+' | '-') && exponent(*i)))
+            })
             .map_or(body.len(), |(i, _)| i);
         let (digits, rest) = body.split_at(end);
         // As in Ansible, values with no YAML equivalent stay strings: `...` and complex numbers.
         let written = &self.rest[..self.rest.len() - rest.len()];
-        let complex =
-            digits.strip_suffix(['j', 'J']).is_some_and(|d| parse_integer(d, negative).is_some() || parse_float(d, negative).is_some());
+        let complex = digits.strip_suffix(['j', 'J']).is_some_and(|d| {
+            parse_integer(d, negative).is_some() || parse_float(d, negative).is_some()
+        });
         self.rest = rest;
         if complex || digits == "..." {
             return Some(self.node(Data::Str(written.into())));
         }
-        Some(self.node(parse_integer(digits, negative).map(Data::Int).or_else(|| parse_float(digits, negative).map(Data::Float))?))
+        Some(
+            self.node(
+                parse_integer(digits, negative)
+                    .map(Data::Int)
+                    .or_else(|| parse_float(digits, negative).map(Data::Float))?,
+            ),
+        )
     }
 
     /// Parses `True`, `False`, `None` or `set()`.
     fn word(&mut self) -> Option<Node> {
-        let end = self.rest.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(self.rest.len());
+        let end =
+            self.rest.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(self.rest.len());
         let (word, rest) = self.rest.split_at(end);
         let data = match word {
             "True" => Data::Bool(true),
@@ -257,7 +272,8 @@ fn parse_integer(digits: &str, negative: bool) -> Option<i64> {
     if radix == 10 && body.len() > 1 && body.starts_with('0') && body.bytes().any(|b| b != b'0') {
         return None;
     }
-    let number = i128::from_str_radix(&body, radix).ok().filter(|_| !body.starts_with(['+', '-']))?;
+    let number =
+        i128::from_str_radix(&body, radix).ok().filter(|_| !body.starts_with(['+', '-']))?;
     i64::try_from(if negative { -number } else { number }).ok()
 }
 
@@ -328,7 +344,9 @@ mod tests {
         ];
         for (text, expected) in table {
             let node = value(text, &Place::nowhere("t"));
-            let shown = node.as_str().map_or_else(|| node.raw().to_string(), protocol::value::python_quoted);
+            let shown = node
+                .as_str()
+                .map_or_else(|| node.raw().to_string(), protocol::value::python_quoted);
             assert_eq!(shown, expected, "{text}");
         }
         assert!(value(&"[".repeat(100_000), &Place::nowhere("t")).as_str().is_some());

@@ -26,18 +26,31 @@ pub(crate) fn read(path: &Path, draft: &mut InventoryBuilder) -> Result<()> {
 /// ansible-core is not installed.
 pub(crate) fn of_plugin(path: &Path, draft: &mut InventoryBuilder) -> Option<Result<()>> {
     let python = &library::installed()?.python;
-    let ask =
-        |args: &[&str]| run(path, language::python::module(python, "ansible").args(["inventory", "--export", "-i"]).arg(path).args(args));
+    let ask = |args: &[&str]| {
+        run(
+            path,
+            language::python::module(python, "ansible")
+                .args(["inventory", "--export", "-i"])
+                .arg(path)
+                .args(args),
+        )
+    };
     Some(listed(path, &ask, draft))
 }
 
 /// Adds the groups and hosts that `ask` returns for `--list`. Calls `--host` for each host's
 /// variables unless the output contains `_meta.hostvars`.
-fn listed(path: &Path, ask: &dyn Fn(&[&str]) -> Result<Value>, draft: &mut InventoryBuilder) -> Result<()> {
+fn listed(
+    path: &Path,
+    ask: &dyn Fn(&[&str]) -> Result<Value>,
+    draft: &mut InventoryBuilder,
+) -> Result<()> {
     let output = ask(&["--list"])?;
     let place = Place::nowhere(&path.display().to_string());
     let Some(groups) = output.as_map() else {
-        return Err(Box::new(Diagnostic::input("an inventory script must print a JSON dictionary").at(&place)));
+        return Err(Box::new(
+            Diagnostic::input("an inventory script must print a JSON dictionary").at(&place),
+        ));
     };
     for (name, body) in groups {
         let name = name.to_string();
@@ -58,7 +71,9 @@ fn listed(path: &Path, ask: &dyn Fn(&[&str]) -> Result<Value>, draft: &mut Inven
                 match ask(&["--host", &host]) {
                     Ok(vars) => variables(&host, &vars, draft),
                     // Only warn, so that the other hosts keep their variables.
-                    Err(error) => draft.warn(error.note(format!("`{host}` has no variables of this script"))),
+                    Err(error) => {
+                        draft.warn(error.note(format!("`{host}` has no variables of this script")))
+                    }
                 }
             }
         }
@@ -68,7 +83,9 @@ fn listed(path: &Path, ask: &dyn Fn(&[&str]) -> Result<Value>, draft: &mut Inven
 
 /// Returns the distinct hosts in the script's output.
 fn hosts_of(groups: &Map) -> IndexSet<String> {
-    let listed = |body: &Value| body.as_list().or_else(|| body.get("hosts")?.as_list()).unwrap_or_default().to_vec();
+    let listed = |body: &Value| {
+        body.as_list().or_else(|| body.get("hosts")?.as_list()).unwrap_or_default().to_vec()
+    };
     groups
         .iter()
         .filter(|(name, _)| name.as_str() != Some("_meta"))
@@ -87,11 +104,17 @@ fn variables(host: &str, vars: &Value, draft: &mut InventoryBuilder) {
 /// Adds one group of a script's JSON output, with its hosts, children and variables.
 fn group(name: &str, body: &Value, place: &Place, draft: &mut InventoryBuilder) -> Result<()> {
     draft.group(name);
-    let malformed = |what: &str| Box::new(Diagnostic::input(format!("{what} of group `{name}` in the script's output")).at(place));
+    let malformed = |what: &str| {
+        Box::new(
+            Diagnostic::input(format!("{what} of group `{name}` in the script's output")).at(place),
+        )
+    };
     if let Some(hosts) = body.as_list() {
         return hosts.iter().try_for_each(|host| add_host(host, name, place, draft));
     }
-    let map = body.as_map().ok_or_else(|| malformed("neither a list of hosts nor a dictionary is the value"))?;
+    let map = body
+        .as_map()
+        .ok_or_else(|| malformed("neither a list of hosts nor a dictionary is the value"))?;
     let sections = ["hosts", "vars", "children"];
     if !map.is_empty() && !sections.iter().any(|s| map.contains_key(*s)) {
         // The legacy form: a single host with its variables.
@@ -123,7 +146,11 @@ fn list<'a>(map: &'a Map, key: &str) -> Option<&'a [Value]> {
 fn add_host(host: &Value, group: &str, place: &Place, draft: &mut InventoryBuilder) -> Result<()> {
     let name = host.to_string();
     if let Some(why) = host_names::refusal(&name) {
-        return Err(Box::new(Diagnostic::input(format!("`{}` is not a host", name.escape_debug())).at(place).label(why)));
+        return Err(Box::new(
+            Diagnostic::input(format!("`{}` is not a host", name.escape_debug()))
+                .at(place)
+                .label(why),
+        ));
     }
     draft.host(&name, group);
     Ok(())
@@ -133,23 +160,37 @@ fn add_host(host: &Value, group: &str, place: &Place, draft: &mut InventoryBuild
 fn run(path: &Path, command: &mut Command) -> Result<Value> {
     let args: Vec<_> = command.get_args().map(|word| word.to_string_lossy().into_owned()).collect();
     let call = format!("{} {}", path.display(), args.join(" "));
-    let failed = |summary: String| Diagnostic::input(summary).at(&Place::nowhere(&path.display().to_string()));
+    let failed = |summary: String| {
+        Diagnostic::input(summary).at(&Place::nowhere(&path.display().to_string()))
+    };
     let output = language::files::output::of(command.stdin(Stdio::null()), &call).map_err(|e| {
         Box::new(match e.kind() {
             std::io::ErrorKind::Other => failed(format!("the inventory script is no use: {e}")),
-            _ => failed("the inventory script cannot be run".into()).note(e.to_string()).hint("check the interpreter in its first line"),
+            _ => failed("the inventory script cannot be run".into())
+                .note(e.to_string())
+                .hint("check the interpreter in its first line"),
         })
     })?;
     let said = String::from_utf8_lossy(&output.stderr);
-    let with_words = |error: Diagnostic| if said.trim().is_empty() { error } else { error.note(format!("it said: {}", last_lines(&said))) };
+    let with_words = |error: Diagnostic| {
+        if said.trim().is_empty() {
+            error
+        } else {
+            error.note(format!("it said: {}", last_lines(&said)))
+        }
+    };
     if !output.status.success() {
-        return Err(Box::new(with_words(failed(format!("the inventory script failed: `{call}`")).note(output.status.to_string()))));
+        return Err(Box::new(with_words(
+            failed(format!("the inventory script failed: `{call}`"))
+                .note(output.status.to_string()),
+        )));
     }
     match serde_json::from_slice::<serde_json::Value>(&output.stdout) {
         Ok(json) => Ok(Value::from_json(&json)),
         Err(e) => {
             let start: String = String::from_utf8_lossy(&output.stdout).chars().take(200).collect();
-            let error = failed(format!("the inventory script printed no JSON: `{call}`")).note(e.to_string());
+            let error = failed(format!("the inventory script printed no JSON: `{call}`"))
+                .note(e.to_string());
             Err(Box::new(with_words(error.note(format!("its output starts with: {start:?}")))))
         }
     }

@@ -27,7 +27,10 @@ fn group(body: &Node) -> Node {
     let Some(pairs) = body.as_map() else { return body.clone() };
     let child = |name: &Node| (name.clone(), Node::new(name.place().clone(), Data::Null));
     let sections = pairs.iter().map(|(key, value)| match (key.as_str(), value.as_list()) {
-        (Some("children"), Some(names)) => (key.clone(), Node::new(value.place().clone(), Data::Map(names.iter().map(child).collect()))),
+        (Some("children"), Some(names)) => (
+            key.clone(),
+            Node::new(value.place().clone(), Data::Map(names.iter().map(child).collect())),
+        ),
         _ => (key.clone(), value.clone()),
     });
     Node::new(body.place().clone(), Data::Map(sections.collect()))
@@ -51,7 +54,9 @@ fn node(source: &Source, value: &toml::Spanned<DeValue<'_>>) -> Node {
             Ok(number) => Data::Int(number),
             Err(_) => Data::Str(number.as_str().into()),
         },
-        DeValue::Float(number) => number.as_str().parse().map_or_else(|_| Data::Str(number.as_str().into()), Data::Float),
+        DeValue::Float(number) => {
+            number.as_str().parse().map_or_else(|_| Data::Str(number.as_str().into()), Data::Float)
+        }
         DeValue::Boolean(flag) => Data::Bool(*flag),
         DeValue::Datetime(time) => Data::Str(time.to_string().into()),
         DeValue::Array(items) => Data::List(items.iter().map(|item| node(source, item)).collect()),
@@ -65,7 +70,20 @@ fn place(source: &Source, range: &Range<usize>) -> Place {
     let before = source.text().get(..range.start).unwrap_or_default();
     let line = before.bytes().filter(|byte| *byte == b'\n').count() + 1;
     let column = before.rsplit('\n').next().unwrap_or_default().chars().count() + 1;
-    let covered = source.text().get(range.clone()).unwrap_or_default().lines().next().unwrap_or_default().chars().count();
+    let covered = source
+        .text()
+        .get(range.clone())
+        .unwrap_or_default()
+        .lines()
+        .next()
+        .unwrap_or_default()
+        .chars()
+        .count();
     let number = |n: usize| u32::try_from(n).unwrap_or(u32::MAX);
-    Place { source: source.clone(), line: number(line), column: number(column), length: number(covered) }
+    Place {
+        source: source.clone(),
+        line: number(line),
+        column: number(column),
+        length: number(covered),
+    }
 }

@@ -18,8 +18,12 @@ const NETWORKS: &str = "for b in /sys/class/net/*/bridge; do b=${b%/bridge}; ech
     ip -4 route show default; ip -4 -o address show scope global";
 
 /// SSH options that map to host variables.
-const VARIABLES: [(&str, &str); 4] =
-    [("HostName", "ansible_host"), ("User", "ansible_user"), ("Port", "ansible_port"), ("IdentityFile", "ansible_ssh_private_key_file")];
+const VARIABLES: [(&str, &str); 4] = [
+    ("HostName", "ansible_host"),
+    ("User", "ansible_user"),
+    ("Port", "ansible_port"),
+    ("IdentityFile", "ansible_ssh_private_key_file"),
+];
 
 /// A machine's `Host` block in the SSH configuration.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -53,20 +57,31 @@ pub(crate) fn read(vagrantfile: &Path, draft: &mut InventoryBuilder) -> Result<(
     let config = String::from_utf8_lossy(&output.stdout);
     let machines = machines(&config)?;
     if let Some(why) = machines.iter().find_map(|machine| host_names::refusal(&machine.name)) {
-        return Err(Box::new(Diagnostic::input("Vagrant names a machine that cannot be a host").at(&place).label(why)));
+        return Err(Box::new(
+            Diagnostic::input("Vagrant names a machine that cannot be a host")
+                .at(&place)
+                .label(why),
+        ));
     }
     let addresses = private_addresses(&config, &machines);
     for (machine, address) in machines.iter().zip(addresses) {
-        let group = family(&machine.name).filter(|group| machines.iter().all(|other| other.name != *group));
+        let group =
+            family(&machine.name).filter(|group| machines.iter().all(|other| other.name != *group));
         draft.host(&machine.name, group.unwrap_or("ungrouped"));
         for (name, value) in variables(machine) {
             draft.host_var(&machine.name, name, Var::Data(value));
         }
         match address {
-            Ok(Some(address)) => draft.host_var(&machine.name, "private_ip", Var::Data(Value::from(address))),
+            Ok(Some(address)) => {
+                draft.host_var(&machine.name, "private_ip", Var::Data(Value::from(address)))
+            }
             Ok(None) => {}
             Err(words) => {
-                let warning = Diagnostic::input(format!("machine `{}` does not tell its private address", machine.name)).at(&place);
+                let warning = Diagnostic::input(format!(
+                    "machine `{}` does not tell its private address",
+                    machine.name
+                ))
+                .at(&place);
                 draft.warn(words.into_iter().fold(warning, Diagnostic::note));
             }
         }
@@ -78,33 +93,54 @@ fn vagrant(folder: &Path, args: &[&str]) -> Result<Output> {
     let mut command = Command::new("vagrant");
     command.args(args).current_dir(folder).stdin(Stdio::null());
     // The working directory selects the machines. Vagrant's update check would only add delay.
-    command.env_remove("VAGRANT_CWD").env("VAGRANT_CHECKPOINT_DISABLE", "1").env("VAGRANT_NO_COLOR", "1");
-    language::files::output::of(&mut command, &format!("vagrant {}", args.join(" "))).map_err(|error| {
-        Box::new(match error.kind() {
-            std::io::ErrorKind::NotFound => Diagnostic::input("a Vagrantfile is an inventory only where `vagrant` is installed")
+    command
+        .env_remove("VAGRANT_CWD")
+        .env("VAGRANT_CHECKPOINT_DISABLE", "1")
+        .env("VAGRANT_NO_COLOR", "1");
+    language::files::output::of(&mut command, &format!("vagrant {}", args.join(" "))).map_err(
+        |error| {
+            Box::new(match error.kind() {
+                std::io::ErrorKind::NotFound => Diagnostic::input(
+                    "a Vagrantfile is an inventory only where `vagrant` is installed",
+                )
                 .hint("install Vagrant, or name an inventory file of the folder"),
-            _ => Diagnostic::input("cannot start `vagrant`").note(error.to_string()),
-        })
-    })
+                _ => Diagnostic::input("cannot start `vagrant`").note(error.to_string()),
+            })
+        },
+    )
 }
 
 /// Returns true if another Vagrant process is using a machine. Vagrant always prints this message
 /// in English.
 fn is_busy(output: &Output) -> bool {
-    String::from_utf8_lossy(&output.stderr).split_whitespace().collect::<Vec<_>>().join(" ").contains("another Vagrant process")
+    String::from_utf8_lossy(&output.stderr)
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ")
+        .contains("another Vagrant process")
 }
 
-/// Returns the error for a failed `vagrant ssh-config`. It names the machines that are not running, which is the usual cause.
+/// Returns the error for a failed `vagrant ssh-config`. It names the machines that are not running,
+/// which is the usual cause.
 fn ssh_config_error(folder: &Path, output: &Output) -> Diagnostic {
-    let states = vagrant(folder, &["status", "--machine-readable"]).map(|o| String::from_utf8_lossy(&o.stdout).into_owned());
-    let down: Vec<String> = states.iter().flat_map(|text| stopped(text)).map(|(name, state)| format!("`{name}` ({state})")).collect();
+    let states = vagrant(folder, &["status", "--machine-readable"])
+        .map(|o| String::from_utf8_lossy(&o.stdout).into_owned());
+    let down: Vec<String> = states
+        .iter()
+        .flat_map(|text| stopped(text))
+        .map(|(name, state)| format!("`{name}` ({state})"))
+        .collect();
     if down.is_empty() {
         let words = last_lines(&String::from_utf8_lossy(&output.stderr));
-        return words.into_iter().fold(Diagnostic::input("`vagrant ssh-config` failed"), Diagnostic::note);
+        return words
+            .into_iter()
+            .fold(Diagnostic::input("`vagrant ssh-config` failed"), Diagnostic::note);
     }
     let (noun, verb) = if down.len() == 1 { ("machine", "does") } else { ("machines", "do") };
-    Diagnostic::input(format!("{noun} {} {verb} not run", down.join(", ")))
-        .hint(format!("boot what is down: cd {} && vagrant up", quote(&folder.display().to_string())))
+    Diagnostic::input(format!("{noun} {} {verb} not run", down.join(", "))).hint(format!(
+        "boot what is down: cd {} && vagrant up",
+        quote(&folder.display().to_string())
+    ))
 }
 
 /// Returns the machines that are not running, with their states. Parses the
@@ -121,7 +157,9 @@ fn stopped(text: &str) -> Vec<(&str, &str)> {
 /// Parses the `Host` blocks of an SSH configuration. Values with spaces are quoted.
 fn machines(config: &str) -> Result<Vec<Machine>> {
     let mut machines: Vec<Machine> = Vec::new();
-    for line in config.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')) {
+    for line in
+        config.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'))
+    {
         let (key, value) = line.split_once(char::is_whitespace).unwrap_or((line, ""));
         let value = match value.trim() {
             quoted if quoted.starts_with('"') => split_args(quoted)?.join(" "),
@@ -144,7 +182,10 @@ fn variables(machine: &Machine) -> Vec<(&'static str, Value)> {
     for (key, value) in &machine.options {
         match VARIABLES.iter().find(|(option, _)| option == key) {
             Some((_, name)) if found.iter().all(|(known, _)| known != name) => {
-                found.push((name, value.parse::<i64>().map_or_else(|_| Value::str(value), Value::from)));
+                found.push((
+                    name,
+                    value.parse::<i64>().map_or_else(|_| Value::str(value), Value::from),
+                ));
             }
             _ if key == "Include" => args.push(format!("-F {}", quote(value))),
             // A quieter level would hide why `ssh` cannot reach a machine.
@@ -168,18 +209,29 @@ fn family(name: &str) -> Option<&str> {
 
 /// Queries all machines in parallel for their private addresses. An error contains the messages
 /// from `ssh`.
-fn private_addresses(config: &str, machines: &[Machine]) -> Vec<Result<Option<String>, Vec<String>>> {
-    let file = tempfile::NamedTempFile::new().and_then(|mut file| file.write_all(config.as_bytes()).map(|()| file));
+fn private_addresses(
+    config: &str,
+    machines: &[Machine],
+) -> Vec<Result<Option<String>, Vec<String>>> {
+    let file = tempfile::NamedTempFile::new()
+        .and_then(|mut file| file.write_all(config.as_bytes()).map(|()| file));
     let file = match file {
         Ok(file) => file,
         Err(error) => return machines.iter().map(|_| Err(vec![error.to_string()])).collect(),
     };
     let ask = |machine: &Machine| {
         let mut ssh = Command::new("ssh");
-        ssh.args(["-o", "LogLevel=ERROR", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10", "-F"]).arg(file.path());
-        let output = ssh.args(["--", &machine.name, NETWORKS]).stdin(Stdio::null()).output().map_err(|e| vec![e.to_string()])?;
+        ssh.args(["-o", "LogLevel=ERROR", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10", "-F"])
+            .arg(file.path());
+        let output = ssh
+            .args(["--", &machine.name, NETWORKS])
+            .stdin(Stdio::null())
+            .output()
+            .map_err(|e| vec![e.to_string()])?;
         match output.status.success() {
-            true => Ok(private_address(&String::from_utf8_lossy(&output.stdout)).map(str::to_owned)),
+            true => {
+                Ok(private_address(&String::from_utf8_lossy(&output.stdout)).map(str::to_owned))
+            }
             false => Err(last_lines(&String::from_utf8_lossy(&output.stderr))),
         }
     };
@@ -197,7 +249,8 @@ fn after<'a>(row: &[&'a str], word: &str) -> Option<&'a str> {
 /// Returns the first address in the output of [`NETWORKS`] that belongs to neither the default
 /// route's interface nor a bridge.
 fn private_address(answer: &str) -> Option<&str> {
-    let rows: Vec<Vec<&str>> = answer.lines().map(|line| line.split_whitespace().collect()).collect();
+    let rows: Vec<Vec<&str>> =
+        answer.lines().map(|line| line.split_whitespace().collect()).collect();
     let others: Vec<&str> = rows
         .iter()
         .filter_map(|row| match row[..] {
@@ -223,7 +276,12 @@ mod tests {
     fn ssh_configuration_becomes_variables() {
         let machines = machines(CONFIG).unwrap();
         assert_eq!(machines.iter().map(|m| m.name.as_str()).collect::<Vec<_>>(), ["web-1", "db"]);
-        let shown = |machine| variables(machine).iter().map(|(name, value)| format!("{name}: {value}")).collect::<Vec<_>>();
+        let shown = |machine| {
+            variables(machine)
+                .iter()
+                .map(|(name, value)| format!("{name}: {value}"))
+                .collect::<Vec<_>>()
+        };
         assert_eq!(
             shown(&machines[0]),
             [
@@ -234,20 +292,31 @@ mod tests {
                 "ansible_ssh_common_args: -o UserKnownHostsFile=/dev/null -o StrictHostKeyChecking=no -o IdentityFile=/more -o LogLevel=ERROR",
             ]
         );
-        assert_eq!(shown(&machines[1]), ["ansible_host: 192.168.121.7", "ansible_ssh_common_args: -o 'ProxyCommand=ssh -W %h:%p jump'"]);
+        assert_eq!(
+            shown(&machines[1]),
+            [
+                "ansible_host: 192.168.121.7",
+                "ansible_ssh_common_args: -o 'ProxyCommand=ssh -W %h:%p jump'"
+            ]
+        );
     }
 
     #[test]
     fn names_with_numbers_are_families() {
-        for (name, group) in [("web-1", Some("web")), ("web2", Some("web")), ("my_app_03", Some("my_app")), ("db", None), ("7", None)] {
+        for (name, group) in [
+            ("web-1", Some("web")),
+            ("web2", Some("web")),
+            ("my_app_03", Some("my_app")),
+            ("db", None),
+            ("7", None),
+        ] {
             assert_eq!(family(name), group, "{name}");
         }
     }
 
     #[test]
     fn machines_that_do_not_run_are_named() {
-        let text =
-            "1,a,metadata,provider,libvirt\n1,a,state,running\n1,b,state,poweroff\n1,b,state-human-short,poweroff\n2,c,state,not_created\n";
+        let text = "1,a,metadata,provider,libvirt\n1,a,state,running\n1,b,state,poweroff\n1,b,state-human-short,poweroff\n2,c,state,not_created\n";
         assert_eq!(stopped(text), [("b", "poweroff"), ("c", "not_created")]);
     }
 

@@ -15,7 +15,9 @@ pub(crate) fn read(root: &Node, draft: &mut InventoryBuilder) {
         let name = value.raw();
         let named = name.as_str().unwrap_or_default();
         let short = crate::playbook::short_name(named);
-        if let Err(error) = draft.may_run(&[named, short, "auto", "ansible.builtin.auto"], root.place().source.path()) {
+        if let Err(error) = draft
+            .may_run(&[named, short, "auto", "ansible.builtin.auto"], root.place().source.path())
+        {
             draft.errors.push(*error);
             return;
         }
@@ -35,7 +37,8 @@ pub(crate) fn read(root: &Node, draft: &mut InventoryBuilder) {
 }
 
 fn unknown_plugin(name: &protocol::value::Value, place: &language::source::Place) -> Diagnostic {
-    let error = Diagnostic::input(format!("the inventory plugin `{name}` is not supported")).at(place);
+    let error =
+        Diagnostic::input(format!("the inventory plugin `{name}` is not supported")).at(place);
     error.hint("it runs where ansible-core is installed beside this program; an executable script that prints JSON needs none")
 }
 
@@ -44,7 +47,8 @@ fn unknown_plugin(name: &protocol::value::Value, place: &language::source::Place
 fn group(key: &Node, body: &Node, draft: &mut InventoryBuilder) -> Option<String> {
     let name = key.raw().to_string();
     let Some(pairs) = body.as_map().or_else(|| body.is_null().then_some(&[])) else {
-        let warning = Diagnostic::input(format!("skipping `{name}`: a group must be a dictionary")).at(body.place());
+        let warning = Diagnostic::input(format!("skipping `{name}`: a group must be a dictionary"))
+            .at(body.place());
         draft.warn(
             warning
                 .label(format!("this is {}", language::diagnostic::with_article(body.type_name())))
@@ -56,8 +60,12 @@ fn group(key: &Node, body: &Node, draft: &mut InventoryBuilder) -> Option<String
     for (key, value) in pairs {
         let section = key.raw().to_string();
         if !KEYS.contains(&section.as_str()) {
-            let warning = Diagnostic::input(format!("skipping unknown key `{section}` in group `{name}`")).at(key.place());
-            draft.warn(warning.label("a group has `hosts`, `vars` and `children`").nearest(&section, KEYS));
+            let warning =
+                Diagnostic::input(format!("skipping unknown key `{section}` in group `{name}`"))
+                    .at(key.place());
+            draft.warn(
+                warning.label("a group has `hosts`, `vars` and `children`").nearest(&section, KEYS),
+            );
             continue;
         }
         // `hosts: name` is short for `hosts: {name: }`.
@@ -67,9 +75,19 @@ fn group(key: &Node, body: &Node, draft: &mut InventoryBuilder) -> Option<String
             language::yaml::Data::Str(_) if section != "vars" => &short,
             language::yaml::Data::Map(pairs) => pairs.as_slice(),
             _ => {
-                let error = Diagnostic::input(format!("`{section}` of group `{name}` must be a dictionary")).at(value.place());
-                let error = error.label(format!("this is {}", language::diagnostic::with_article(value.type_name())));
-                draft.errors.push(if value.as_list().is_some() { error.hint("write `name:` instead of `- name`") } else { error });
+                let error = Diagnostic::input(format!(
+                    "`{section}` of group `{name}` must be a dictionary"
+                ))
+                .at(value.place());
+                let error = error.label(format!(
+                    "this is {}",
+                    language::diagnostic::with_article(value.type_name())
+                ));
+                draft.errors.push(if value.as_list().is_some() {
+                    error.hint("write `name:` instead of `- name`")
+                } else {
+                    error
+                });
                 continue;
             }
         };
@@ -97,10 +115,18 @@ fn entry(section: &str, owner: &str, key: &Node, value: &Node, draft: &mut Inven
 fn host(owner: &str, key: &Node, value: &Node, draft: &mut InventoryBuilder) {
     let Some(vars) = value.as_map().or_else(|| value.is_null().then_some(&[])) else {
         let error = Diagnostic::input("variables of a host must be a dictionary").at(value.place());
-        return draft.errors.push(error.label(format!("this is {}", language::diagnostic::with_article(value.type_name()))));
+        return draft.errors.push(
+            error.label(format!(
+                "this is {}",
+                language::diagnostic::with_article(value.type_name())
+            )),
+        );
     };
     if matches!(key.data(), language::yaml::Data::Int(_) | language::yaml::Data::Float(_)) {
-        let text = format!("Host pattern {} must be a string. Enclose integers/floats in quotation marks.", key.raw());
+        let text = format!(
+            "Host pattern {} must be a string. Enclose integers/floats in quotation marks.",
+            key.raw()
+        );
         return draft.errors.push(Diagnostic::input(text).at(key.place()));
     }
     for name in draft.hosts(&key.raw().to_string(), owner, key.place()) {

@@ -16,7 +16,11 @@ struct Place {
 
 /// Returns the cached response for this inventory file if it has not expired. Otherwise calls `ask`
 /// and, if caching is on, stores the response.
-pub(super) fn kept(plugin: &str, options: &Options<'_>, ask: impl FnOnce() -> Result<Value>) -> Result<Value> {
+pub(super) fn kept(
+    plugin: &str,
+    options: &Options<'_>,
+    ask: impl FnOnce() -> Result<Value>,
+) -> Result<Value> {
     let Some(place) = place(plugin, options)? else { return ask() };
     if let Some(known) = place.read().filter(|_| !options.reading.fresh) {
         return Ok(known);
@@ -25,7 +29,8 @@ pub(super) fn kept(plugin: &str, options: &Options<'_>, ask: impl FnOnce() -> Re
     // Store the response unredacted: it is service data, and only the owner can read the file.
     let text = answer.revealed().to_json().to_string();
     place.write(&text).map_err(|e| {
-        let error = Diagnostic::input(format!("cannot write the cache `{}`", place.file.display())).note(e.to_string());
+        let error = Diagnostic::input(format!("cannot write the cache `{}`", place.file.display()))
+            .note(e.to_string());
         Box::new(error.hint("name another folder with `cache_connection`, or leave out `cache`"))
     })?;
     Ok(answer)
@@ -35,15 +40,21 @@ pub(super) fn kept(plugin: &str, options: &Options<'_>, ask: impl FnOnce() -> Re
 /// the cache plugin is `jsonfile`.
 fn place(plugin: &str, options: &Options<'_>) -> Result<Option<Place>> {
     use modules::shared_arguments::FromValue;
-    let text = |name: &str| Ok::<_, Box<Diagnostic>>(options.setting(name)?.map(|value| value.to_string()).filter(|text| !text.is_empty()));
-    let wanted = options.setting("cache")?.is_some_and(|value| bool::from_value(&value).unwrap_or(false));
+    let text = |name: &str| {
+        Ok::<_, Box<Diagnostic>>(
+            options.setting(name)?.map(|value| value.to_string()).filter(|text| !text.is_empty()),
+        )
+    };
+    let wanted =
+        options.setting("cache")?.is_some_and(|value| bool::from_value(&value).unwrap_or(false));
     let kind = text("cache_plugin")?.unwrap_or_else(|| "memory".into());
     // Other cache plugins are not supported, so the service is queried every time.
     if !wanted || crate::playbook::short_name(&kind) != "jsonfile" {
         return Ok(None);
     }
     let folder = text("cache_connection")?.ok_or_else(|| {
-        let error = Diagnostic::input("the cache plugin `jsonfile` needs a folder").at(options.file.place());
+        let error = Diagnostic::input("the cache plugin `jsonfile` needs a folder")
+            .at(options.file.place());
         Box::new(error.hint("name it with `cache_connection`"))
     })?;
     let seconds = text("cache_timeout")?.and_then(|text| text.parse().ok()).unwrap_or(3600);
@@ -52,8 +63,14 @@ fn place(plugin: &str, options: &Options<'_>) -> Result<Option<Place>> {
     // environment that templates may read.
     let path = std::path::absolute(options.file.place().source.path()).unwrap_or_default();
     let asked = format!("{}\n{}", path.display(), options.file.place().source.text());
-    let name = format!("{prefix}{plugin}_engine_{}", &host::formats::digest::content(asked.as_bytes())[..16]);
-    Ok(Some(Place { file: options.around.path(&folder).join(name), lasts: (seconds > 0).then(|| Duration::from_secs(seconds)) }))
+    let name = format!(
+        "{prefix}{plugin}_engine_{}",
+        &host::formats::digest::content(asked.as_bytes())[..16]
+    );
+    Ok(Some(Place {
+        file: options.around.path(&folder).join(name),
+        lasts: (seconds > 0).then(|| Duration::from_secs(seconds)),
+    }))
 }
 
 impl Place {

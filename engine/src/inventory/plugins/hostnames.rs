@@ -17,7 +17,10 @@ const FILTER_PATHS: &[(&str, &str)] = &[
     ("affinity", "placement.affinity"),
     ("availability-zone", "placement.availability_zone"),
     ("block-device-mapping.attach-time", "block_device_mappings.ebs.attach_time"),
-    ("block-device-mapping.delete-on-termination", "block_device_mappings.ebs.delete_on_termination"),
+    (
+        "block-device-mapping.delete-on-termination",
+        "block_device_mappings.ebs.delete_on_termination",
+    ),
     ("block-device-mapping.device-name", "block_device_mappings.device_name"),
     ("block-device-mapping.status", "block_device_mappings.ebs.status"),
     ("block-device-mapping.volume-id", "block_device_mappings.ebs.volume_id"),
@@ -30,15 +33,27 @@ const FILTER_PATHS: &[(&str, &str)] = &[
     ("ip-address", "public_ip_address"),
     ("launch-index", "ami_launch_index"),
     ("monitoring-state", "monitoring.state"),
-    ("network-interface.addresses.association.ip-owner-id", "network_interfaces.private_ip_addresses.association.ip_owner_id"),
-    ("network-interface.addresses.association.public-ip", "network_interfaces.private_ip_addresses.association.public_ip"),
+    (
+        "network-interface.addresses.association.ip-owner-id",
+        "network_interfaces.private_ip_addresses.association.ip_owner_id",
+    ),
+    (
+        "network-interface.addresses.association.public-ip",
+        "network_interfaces.private_ip_addresses.association.public_ip",
+    ),
     ("network-interface.addresses.primary", "network_interfaces.private_ip_addresses.primary"),
-    ("network-interface.addresses.private-ip-address", "network_interfaces.private_ip_addresses.private_ip_address"),
+    (
+        "network-interface.addresses.private-ip-address",
+        "network_interfaces.private_ip_addresses.private_ip_address",
+    ),
     ("network-interface.association.ip-owner-id", "network_interfaces.association.ip_owner_id"),
     ("network-interface.association.public-ip", "network_interfaces.association.public_ip"),
     ("network-interface.attachment.attach-time", "network_interfaces.attachment.attach_time"),
     ("network-interface.attachment.attachment-id", "network_interfaces.attachment.attachment_id"),
-    ("network-interface.attachment.delete-on-termination", "network_interfaces.attachment.delete_on_termination"),
+    (
+        "network-interface.attachment.delete-on-termination",
+        "network_interfaces.attachment.delete_on_termination",
+    ),
     ("network-interface.attachment.device-index", "network_interfaces.attachment.device_index"),
     ("network-interface.attachment.instance-id", "instance_id"),
     ("network-interface.attachment.instance-owner-id", "owner_id"),
@@ -47,7 +62,10 @@ const FILTER_PATHS: &[(&str, &str)] = &[
     ("network-interface.description", "network_interfaces.description"),
     ("network-interface.group-id", "network_interfaces.groups.group_id"),
     ("network-interface.group-name", "network_interfaces.groups.group_name"),
-    ("network-interface.ipv6-addresses.ipv6-address", "network_interfaces.ipv6_addresses.ipv6_address"),
+    (
+        "network-interface.ipv6-addresses.ipv6-address",
+        "network_interfaces.ipv6_addresses.ipv6_address",
+    ),
     ("network-interface.mac-address", "network_interfaces.mac_address"),
     ("network-interface.network-interface-id", "network_interfaces.network_interface_id"),
     ("network-interface.owner-id", "network_interfaces.owner_id"),
@@ -67,23 +85,36 @@ const FILTER_PATHS: &[(&str, &str)] = &[
 
 /// Returns an EC2 instance's candidate host names for the entries of `hostnames`, in order.
 /// Defaults to its public and private DNS names.
-pub(super) fn of(instance: &Value, entries: &[Value], options: &Options<'_>) -> Result<Vec<String>> {
+pub(super) fn of(
+    instance: &Value,
+    entries: &[Value],
+    options: &Options<'_>,
+) -> Result<Vec<String>> {
     match entries {
-        [] => Ok(["dns-name", "private-dns-name"].into_iter().flat_map(|name| plain(instance, name)).collect()),
+        [] => Ok(["dns-name", "private-dns-name"]
+            .into_iter()
+            .flat_map(|name| plain(instance, name))
+            .collect()),
         entries => chosen(entries, options, &|name| plain(instance, name)),
     }
 }
 
 /// Resolves the entries of `hostnames` into host names. An entry is a string or a dictionary with
 /// `name`, `prefix` and `separator`. `plain` looks up the values of one attribute.
-pub(super) fn chosen(entries: &[Value], options: &Options<'_>, plain: &dyn Fn(&str) -> Vec<String>) -> Result<Vec<String>> {
+pub(super) fn chosen(
+    entries: &[Value],
+    options: &Options<'_>,
+    plain: &dyn Fn(&str) -> Vec<String>,
+) -> Result<Vec<String>> {
     let mut names = Vec::new();
     for entry in entries {
         let Some(parts) = entry.as_map() else {
             names.extend(one(&entry.to_string(), options, plain)?);
             continue;
         };
-        let text = |name: &str| parts.get(name).filter(|value| !matches!(value, Value::Null)).map(ToString::to_string);
+        let text = |name: &str| {
+            parts.get(name).filter(|value| !matches!(value, Value::Null)).map(ToString::to_string)
+        };
         let Some(name) = text("name") else {
             return Err(options.wrong("hostnames", "needs a `name` in each dictionary", entry));
         };
@@ -93,15 +124,22 @@ pub(super) fn chosen(entries: &[Value], options: &Options<'_>, plain: &dyn Fn(&s
         };
         let Some(name) = one(&name, options, plain)?.into_iter().next() else { continue };
         names.push(match prefix {
-            Some(prefix) => format!("{prefix}{}{name}", text("separator").unwrap_or_else(|| "_".into())),
+            Some(prefix) => {
+                format!("{prefix}{}{name}", text("separator").unwrap_or_else(|| "_".into()))
+            }
             None => name,
         });
     }
     Ok(names)
 }
 
-/// Resolves one entry such as `tag:Name | lower`: looks up its values with `plain` and applies its Jinja filters.
-fn one(written: &str, options: &Options<'_>, plain: &dyn Fn(&str) -> Vec<String>) -> Result<Vec<String>> {
+/// Resolves one entry such as `tag:Name | lower`: looks up its values with `plain` and applies its
+/// Jinja filters.
+fn one(
+    written: &str,
+    options: &Options<'_>,
+    plain: &dyn Fn(&str) -> Vec<String>,
+) -> Result<Vec<String>> {
     let Some((name, filters)) = written.split_once('|') else { return Ok(plain(written)) };
     let mut names = Vec::new();
     for value in plain(name.trim()) {
@@ -119,10 +157,18 @@ fn plain(instance: &Value, name: &str) -> Vec<String> {
     if let Some(wanted) = name.strip_prefix("tag:") {
         return of_tags(&tags(instance), wanted);
     }
-    let same = || SAME_NAME_FILTERS.split_whitespace().any(|known| known == name).then(|| name.replace('-', "_"));
-    let elsewhere = FILTER_PATHS.iter().find(|(known, _)| *known == name).map(|(_, path)| (*path).to_owned());
+    let same = || {
+        SAME_NAME_FILTERS
+            .split_whitespace()
+            .any(|known| known == name)
+            .then(|| name.replace('-', "_"))
+    };
+    let elsewhere =
+        FILTER_PATHS.iter().find(|(known, _)| *known == name).map(|(_, path)| (*path).to_owned());
     let Some(path) = elsewhere.or_else(same) else { return vec![name.to_owned()] };
-    let step = |at: &Value, name: &str| at.as_list().map_or(Some(at), <[Value]>::first)?.get(name).cloned();
+    let step = |at: &Value, name: &str| {
+        at.as_list().map_or(Some(at), <[Value]>::first)?.get(name).cloned()
+    };
     let found = path.split('.').try_fold(instance.clone(), |at, name| step(&at, name));
     found.map(|value| value.to_string()).filter(|text| !text.is_empty()).into_iter().collect()
 }
@@ -131,7 +177,9 @@ fn plain(instance: &Value, name: &str) -> Vec<String> {
 /// `Name=web` yields `Name_web` if the tag has that value.
 pub(super) fn of_tags(tags: &Map, wanted: &str) -> Vec<String> {
     let one = |part: &str| match part.split_once('=') {
-        Some((name, value)) => tags.get(name).filter(|has| has.to_string() == value).map(|_| format!("{name}_{value}")),
+        Some((name, value)) => {
+            tags.get(name).filter(|has| has.to_string() == value).map(|_| format!("{name}_{value}"))
+        }
         None => tags.get(part).map(ToString::to_string),
     };
     wanted.split(',').filter_map(one).filter(|name| !name.is_empty()).collect()

@@ -15,8 +15,15 @@ use std::time::Duration;
 mod groups;
 mod variables;
 
-pub(super) const PLUGIN: Plugin =
-    Plugin { name: "netbox.netbox.nb_inventory", earlier: &[], endings: &[], beyond: &[], group: None, ask, hosts };
+pub(super) const PLUGIN: Plugin = Plugin {
+    name: "netbox.netbox.nb_inventory",
+    earlier: &[],
+    endings: &[],
+    beyond: &[],
+    group: None,
+    ask,
+    hosts,
+};
 
 /// The related lists that are always fetched, as response key and API path. All of them are small.
 const RELATED_LISTS: [(&str, &str); 5] = [
@@ -31,7 +38,10 @@ fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
     let root = options.needed("NetBox", &["api_endpoint"], &["NETBOX_API"])?;
     let path = |name: &str| {
         Ok::<_, Box<language::diagnostic::Diagnostic>>(
-            options.text(&[name])?.filter(|path| path != "False").map(|path| options.around.path(&path)),
+            options
+                .text(&[name])?
+                .filter(|path| path != "False")
+                .map(|path| options.around.path(&path)),
         )
     };
     let mut api = Api {
@@ -45,14 +55,29 @@ fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
     }
     let mut headers = options.value(&["headers"])?.unwrap_or_default();
     if let Some(text) = options.around.get("NETBOX_HEADERS").filter(|_| !headers.truthy()) {
-        headers = Value::parse_json(text).map_err(|e| options.failed(Failure::new("NETBOX_HEADERS holds no JSON").note(e.to_string())))?;
+        headers = Value::parse_json(text).map_err(|e| {
+            options.failed(Failure::new("NETBOX_HEADERS holds no JSON").note(e.to_string()))
+        })?;
     }
-    api.headers.extend(headers.as_map().into_iter().flatten().map(|(name, value)| (name.to_string(), value.reveal().to_string())));
+    api.headers.extend(
+        headers
+            .as_map()
+            .into_iter()
+            .flatten()
+            .map(|(name, value)| (name.to_string(), value.reveal().to_string())),
+    );
     let token = options.value(&["token"])?;
-    let part = |name: &str| token.as_ref().and_then(|token| token.reveal().get(name)).map(|part| part.reveal().to_string());
+    let part = |name: &str| {
+        token
+            .as_ref()
+            .and_then(|token| token.reveal().get(name))
+            .map(|part| part.reveal().to_string())
+    };
     let token = match part("value") {
         Some(value) => Some(format!("{} {value}", part("type").unwrap_or_else(|| "Token".into()))),
-        None => options.text_or(&["token"], &["NETBOX_TOKEN", "NETBOX_API_KEY"])?.map(|token| format!("Token {token}")),
+        None => options
+            .text_or(&["token"], &["NETBOX_TOKEN", "NETBOX_API_KEY"])?
+            .map(|token| format!("Token {token}")),
     };
     api.headers.extend(token.map(|token| ("Authorization".to_owned(), token)));
     Ok(api)
@@ -68,16 +93,21 @@ fn all(api: &Api<'_>, path: &str) -> services::Result<Vec<Json>> {
 fn filters(options: &Options<'_>, name: &str) -> Result<String> {
     let mut query = String::new();
     for entry in options.list(name)? {
-        let pairs = entry.as_map().ok_or_else(|| options.wrong(name, "lists names with their values", &entry))?;
+        let pairs = entry
+            .as_map()
+            .ok_or_else(|| options.wrong(name, "lists names with their values", &entry))?;
         for (name, value) in pairs {
             let values = value.as_list().map_or_else(|| vec![value.clone()], <[Value]>::to_vec);
-            values.iter().for_each(|value| query += &format!("&{}={}", encoded(&name.to_string()), encoded(&value.to_string())));
+            values.iter().for_each(|value| {
+                query += &format!("&{}={}", encoded(&name.to_string()), encoded(&value.to_string()))
+            });
         }
     }
     Ok(query)
 }
 
-/// Fetches NetBox's devices and virtual machines, with the sites, racks, interfaces and other related objects that the options need.
+/// Fetches NetBox's devices and virtual machines, with the sites, racks, interfaces and other
+/// related objects that the options need.
 fn ask(options: &Options<'_>) -> Result<Value> {
     let api = api(options)?;
     let failed = |failure: Box<Failure>| options.failed(*failure);
@@ -85,18 +115,31 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     let both = filters(options, "query_filters")?;
     let context = if flag("config_context", false)? { "" } else { "&exclude=config_context" };
     let machines = [
-        format!("/dcim/devices/?limit=0{both}{}{context}", filters(options, "device_query_filters")?),
-        format!("/virtualization/virtual-machines/?limit=0{both}{}{context}", filters(options, "vm_query_filters")?),
+        format!(
+            "/dcim/devices/?limit=0{both}{}{context}",
+            filters(options, "device_query_filters")?
+        ),
+        format!(
+            "/virtualization/virtual-machines/?limit=0{both}{}{context}",
+            filters(options, "vm_query_filters")?
+        ),
     ];
     let mut machines = services::side_by_side(&machines, |path| all(&api, path)).map_err(failed)?;
-    let (virtuals, devices) = (machines.pop().unwrap_or_default(), machines.pop().unwrap_or_default());
+    let (virtuals, devices) =
+        (machines.pop().unwrap_or_default(), machines.pop().unwrap_or_default());
 
-    let mut wanted: Vec<(&str, String)> = RELATED_LISTS.iter().map(|(name, path)| (*name, format!("{path}?limit=0"))).collect();
-    let mut add = |name: &'static str, path: &str, query: &str| wanted.push((name, format!("{path}?limit=0{query}")));
+    let mut wanted: Vec<(&str, String)> =
+        RELATED_LISTS.iter().map(|(name, path)| (*name, format!("{path}?limit=0"))).collect();
+    let mut add = |name: &'static str, path: &str, query: &str| {
+        wanted.push((name, format!("{path}?limit=0{query}")))
+    };
     if flag("racks", true)? {
         add("racks", "/dcim/racks/", "");
     }
-    let (cards, names) = (flag("interfaces", false)?, flag("dns_name", false)? || flag("ansible_host_dns_name", false)?);
+    let (cards, names) = (
+        flag("interfaces", false)?,
+        flag("dns_name", false)? || flag("ansible_host_dns_name", false)?,
+    );
     if cards || names {
         add("addresses", "/ipam/ip-addresses/", "&assigned_to_interface=true");
     }
@@ -109,7 +152,13 @@ fn ask(options: &Options<'_>) -> Result<Value> {
         ("services", "/ipam/services/", flag("services", true)?, true, true),
         ("interfaces", "/dcim/interfaces/", cards, true, false),
         ("virtual_interfaces", "/virtualization/interfaces/", cards, false, true),
-        ("virtual_disks", "/virtualization/virtual-disks/", flag("virtual_disks", false)?, false, true),
+        (
+            "virtual_disks",
+            "/virtualization/virtual-disks/",
+            flag("virtual_disks", false)?,
+            false,
+            true,
+        ),
     ] {
         if !is_asked {
             continue;
@@ -119,7 +168,9 @@ fn ask(options: &Options<'_>) -> Result<Value> {
             continue;
         }
         for (machines, key, _) in
-            [(&devices, "device_id", of_devices), (&virtuals, "virtual_machine_id", of_virtuals)].iter().filter(|it| it.2)
+            [(&devices, "device_id", of_devices), (&virtuals, "virtual_machine_id", of_virtuals)]
+                .iter()
+                .filter(|it| it.2)
         {
             id_queries(machines, key, longest.saturating_sub(api.root.len() + path.len() + 20))
                 .iter()
@@ -128,14 +179,26 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     }
     let answers = services::side_by_side(&wanted, |(name, path)| match all(&api, path) {
         // Older NetBox versions have no site groups or locations.
-        Err(failure) if failure.status == Some(404) && ["site_groups", "locations"].contains(name) => Ok(Vec::new()),
+        Err(failure)
+            if failure.status == Some(404) && ["site_groups", "locations"].contains(name) =>
+        {
+            Ok(Vec::new())
+        }
         answer => answer,
     });
     let list = |items: Vec<Json>| Value::from_json(&Json::Array(items));
-    let mut answer = Map::from_iter([(Value::str("devices"), list(devices)), (Value::str("virtual_machines"), list(virtuals))]);
+    let mut answer = Map::from_iter([
+        (Value::str("devices"), list(devices)),
+        (Value::str("virtual_machines"), list(virtuals)),
+    ]);
     for ((name, _), found) in wanted.iter().zip(answers.map_err(failed)?) {
         let known = answer.get(*name).and_then(Value::as_list).unwrap_or_default().to_vec();
-        answer.insert(Value::str(name), Value::list(known.into_iter().chain(list(found).as_list().unwrap_or_default().iter().cloned())));
+        answer.insert(
+            Value::str(name),
+            Value::list(
+                known.into_iter().chain(list(found).as_list().unwrap_or_default().iter().cloned()),
+            ),
+        );
     }
     Ok(answer.into())
 }
@@ -162,24 +225,38 @@ fn text(of: &Value, way: &str) -> Option<String> {
 /// Turns the fetched devices and virtual machines into inventory hosts, grouped by `group_by`.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     let list = |name: &str| answer.get(name).and_then(Value::as_list).unwrap_or_default();
-    let (field, by_chassis) =
-        (options.text(&["hostname_field"])?.filter(|name| name != "False"), options.flag("virtual_chassis_name", false)?);
+    let (field, by_chassis) = (
+        options.text(&["hostname_field"])?.filter(|name| name != "False"),
+        options.flag("virtual_chassis_name", false)?,
+    );
     let telling = variables::Telling::new(answer, options)?;
     let grouping = groups::Grouping::new(options)?;
     let mut findings = Findings { groups: grouping.around(answer), ..Findings::default() };
-    for (machine, is_virtual) in list("devices").iter().map(|it| (it, false)).chain(list("virtual_machines").iter().map(|it| (it, true))) {
+    for (machine, is_virtual) in list("devices")
+        .iter()
+        .map(|it| (it, false))
+        .chain(list("virtual_machines").iter().map(|it| (it, true)))
+    {
         let chassis = machine.get("virtual_chassis").filter(|it| by_chassis && it.truthy());
-        if chassis.is_some_and(|chassis| text(chassis, "master.id").is_some_and(|id| Some(id) != text(machine, "id"))) {
+        if chassis.is_some_and(|chassis| {
+            text(chassis, "master.id").is_some_and(|id| Some(id) != text(machine, "id"))
+        }) {
             continue;
         }
         let own = field.as_ref().and_then(|field| text(machine, &format!("custom_fields.{field}")));
         let name = own.or_else(|| text(chassis?, "name")).or_else(|| text(machine, "name"));
         // NetBox devices may be unnamed, so fall back to the ID, which is stable.
-        let name = name.unwrap_or_else(|| format!("device-{}", text(machine, "id").unwrap_or_default()));
+        let name =
+            name.unwrap_or_else(|| format!("device-{}", text(machine, "id").unwrap_or_default()));
         let known = telling.of(machine, is_virtual)?;
         let groups = grouping.of(machine, &known);
         let facts = machine.as_map().cloned().unwrap_or_default();
-        findings.hosts.push(Found { names: vec![name], vars: telling.shown(known)?, facts, groups });
+        findings.hosts.push(Found {
+            names: vec![name],
+            vars: telling.shown(known)?,
+            facts,
+            groups,
+        });
     }
     Ok(findings)
 }

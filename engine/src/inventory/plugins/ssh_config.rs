@@ -12,7 +12,15 @@ use protocol::value::{Map, Value};
 use services::{Environment, Failure};
 use std::path::{Path, PathBuf};
 
-pub(super) const PLUGIN: Plugin = Plugin { name: "engine.ssh_config", earlier: &[], endings: &[], beyond: &[], group: None, ask, hosts };
+pub(super) const PLUGIN: Plugin = Plugin {
+    name: "engine.ssh_config",
+    earlier: &[],
+    endings: &[],
+    beyond: &[],
+    group: None,
+    ask,
+    hosts,
+};
 
 /// The maximum `Include` depth, the same as in `ssh`.
 const MAX_INCLUDE_DEPTH: usize = 16;
@@ -26,20 +34,35 @@ const DEFAULT_PATH: &str = "~/.ssh/config";
 /// Reads the SSH configuration at the option `path`, by default `~/.ssh/config`, and returns each
 /// host's options by name.
 fn ask(options: &Options<'_>) -> Result<Value> {
-    let path = options.around.path(&options.text(&["path"])?.unwrap_or_else(|| DEFAULT_PATH.into()));
+    let path =
+        options.around.path(&options.text(&["path"])?.unwrap_or_else(|| DEFAULT_PATH.into()));
     let mut found = Hosts::new();
-    read(&path, &options.around, 0, &mut Vec::new(), &mut found).map_err(|failure| options.failed(*failure))?;
+    read(&path, &options.around, 0, &mut Vec::new(), &mut found)
+        .map_err(|failure| options.failed(*failure))?;
     Ok(Value::map(found.into_iter().map(|(name, known)| (name, Value::from(known)))))
 }
 
 /// Parses an SSH configuration file into `found`, following `Include`. `block` contains the names
 /// of the current `Host` block.
-fn read(path: &Path, around: &Environment, depth: usize, block: &mut Vec<String>, found: &mut Hosts) -> services::Result<()> {
-    let text = std::fs::read_to_string(path)
-        .map_err(|e| Box::new(Failure::new(format!("cannot read the configuration of ssh {}", path.display())).note(e.to_string())))?;
-    for line in text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')) {
+fn read(
+    path: &Path,
+    around: &Environment,
+    depth: usize,
+    block: &mut Vec<String>,
+    found: &mut Hosts,
+) -> services::Result<()> {
+    let text = std::fs::read_to_string(path).map_err(|e| {
+        Box::new(
+            Failure::new(format!("cannot read the configuration of ssh {}", path.display()))
+                .note(e.to_string()),
+        )
+    })?;
+    for line in
+        text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'))
+    {
         // `Port 22`, `Port=22` and `Port = "22"` are equivalent.
-        let (key, value) = line.split_at(line.find(|c: char| c.is_whitespace() || c == '=').unwrap_or(line.len()));
+        let (key, value) =
+            line.split_at(line.find(|c: char| c.is_whitespace() || c == '=').unwrap_or(line.len()));
         let value = value.trim_start_matches(|c: char| c.is_whitespace() || c == '=');
         let words = split_args(value).unwrap_or_else(|_| vec![value.to_owned()]);
         match key.to_ascii_lowercase().as_str() {
@@ -61,7 +84,11 @@ fn read(path: &Path, around: &Environment, depth: usize, block: &mut Vec<String>
             key => {
                 for name in block.iter() {
                     // The first value wins.
-                    found.entry(name.clone()).or_default().entry(Value::str(key)).or_insert_with(|| Value::from(words.join(" ")));
+                    found
+                        .entry(name.clone())
+                        .or_default()
+                        .entry(Value::str(key))
+                        .or_insert_with(|| Value::from(words.join(" ")));
                 }
             }
         }
@@ -74,20 +101,37 @@ fn read(path: &Path, around: &Environment, depth: usize, block: &mut Vec<String>
 fn included(written: &str, around: &Environment) -> Vec<PathBuf> {
     let path = around.path(written);
     let path = if path.is_absolute() { path } else { around.path("~/.ssh").join(path) };
-    let pattern = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
-    let Some((before, after)) = pattern.split_once('*') else { return Some(path).filter(|path| path.exists()).into_iter().collect() };
-    let fits = |name: &str| {
-        name.len() >= before.len() + after.len() && name.starts_with(before) && name.ends_with(after) && !name.starts_with('.')
+    let pattern =
+        path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
+    let Some((before, after)) = pattern.split_once('*') else {
+        return Some(path).filter(|path| path.exists()).into_iter().collect();
     };
-    let entries = path.parent().and_then(|folder| std::fs::read_dir(folder).ok()).into_iter().flatten().flatten();
-    let mut files: Vec<PathBuf> = entries.filter(|entry| fits(&entry.file_name().to_string_lossy())).map(|entry| entry.path()).collect();
+    let fits = |name: &str| {
+        name.len() >= before.len() + after.len()
+            && name.starts_with(before)
+            && name.ends_with(after)
+            && !name.starts_with('.')
+    };
+    let entries = path
+        .parent()
+        .and_then(|folder| std::fs::read_dir(folder).ok())
+        .into_iter()
+        .flatten()
+        .flatten();
+    let mut files: Vec<PathBuf> = entries
+        .filter(|entry| fits(&entry.file_name().to_string_lossy()))
+        .map(|entry| entry.path())
+        .collect();
     files.sort();
     files
 }
 
 /// Turns the `Host` entries that pass `filters` into inventory hosts.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
-    let path = options.text(&["path"])?.map(|path| options.around.path(&path)).filter(|path| *path != options.around.path(DEFAULT_PATH));
+    let path = options
+        .text(&["path"])?
+        .map(|path| options.around.path(&path))
+        .filter(|path| *path != options.around.path(DEFAULT_PATH));
     let mut found = Vec::new();
     for (name, known) in answer.as_map().into_iter().flatten() {
         // `ssh` looks up the address, user and port by host name, so only a non-default file needs

@@ -33,9 +33,16 @@ fn computed_inventories() {
     );
     assert_eq!(inventory.groups_of("web2").join(" "), "os_bsd_x systems web_like");
     let web1 = vars(&inventory, "web1");
-    assert_eq!((&web1["double"], &web1["name"], web1.get("lost")), (&serde_json::json!(6), &serde_json::json!("web1-x"), None));
+    assert_eq!(
+        (&web1["double"], &web1["name"], web1.get("lost")),
+        (&serde_json::json!(6), &serde_json::json!("web1-x"), None)
+    );
     let wrong = file("c.yaml", "plugin: constructed\nkeyed_groups: [{key: n}]\n");
-    assert!(Inventory::read(&[hosts.clone(), wrong.clone()]).unwrap_err()[0].summary.starts_with("Invalid group name format"));
+    assert!(
+        Inventory::read(&[hosts.clone(), wrong.clone()]).unwrap_err()[0]
+            .summary
+            .starts_with("Invalid group name format")
+    );
     let lenient = Reading { lenient: true, ..Reading::default() };
     let inventory = Inventory::read_with(&[hosts, wrong.clone()], &lenient).unwrap();
     assert_eq!((inventory.hosts.len(), inventory.warnings.len()), (2, 2));
@@ -48,5 +55,8 @@ fn computed_inventories() {
     );
     let inventory = Inventory::read(&[generated]).unwrap();
     assert_eq!(inventory.hosts_of("all_of_it").join(" "), "x-1 x-2 y-1 y-2");
-    assert_eq!(vars(&inventory, "y-2"), serde_json::json!({"deep": {"x": "{{ a }}"}, "letter": "y"}));
+    assert_eq!(
+        vars(&inventory, "y-2"),
+        serde_json::json!({"deep": {"x": "{{ a }}"}, "letter": "y"})
+    );
 }

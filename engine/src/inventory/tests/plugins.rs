@@ -31,44 +31,70 @@ fn page(number: u32, next: &str) -> String {
 #[test]
 fn instances_come_page_by_page() {
     let folder = tempfile::tempdir().unwrap();
-    let (url, asked) = serve(|_, body| match (body.contains("NextToken=two"), body.contains("Value.1=i-9")) {
-        (_, true) => (200, page(9, "")),
-        (false, _) => (200, page(2, "<nextToken>two</nextToken>")),
-        (true, _) => (200, page(1, "")),
-    });
+    let (url, asked) =
+        serve(|_, body| match (body.contains("NextToken=two"), body.contains("Value.1=i-9")) {
+            (_, true) => (200, page(9, "")),
+            (false, _) => (200, page(2, "<nextToken>two</nextToken>")),
+            (true, _) => (200, page(1, "")),
+        });
     let more = "filters: {'tag:env': [a, b]}\nexclude_filters: [{instance-id: i-9}]\n\
                 hostnames: ['tag:none', {name: 'tag:Name', prefix: instance-id, separator: '.'}]\ncompose: {ansible_host: private_ip_address}\n\
                 keyed_groups: [{key: placement.region, prefix: region}, {key: 'tags.env', prefix: env}]\ngroups: {running: state.code == 16}\n";
     let inventory = Inventory::read(&[instances(folder.path(), &url, more)]).unwrap();
     assert_eq!(inventory.hosts_of("aws_ec2"), ["i-1.web 1", "i-2.web 2"]);
-    assert_eq!(inventory.groups_of("i-1.web 1"), ["aws_ec2", "env____x_______y", "region_eu_west_1", "running"]);
+    assert_eq!(
+        inventory.groups_of("i-1.web 1"),
+        ["aws_ec2", "env____x_______y", "region_eu_west_1", "running"]
+    );
     let one = vars(&inventory, "i-1.web 1");
     assert_eq!(one["ansible_host"], "10.0.0.1");
     assert_eq!(one["ec2_tags"]["env"], "{{ x }}' ~ y", "what others write is never a template");
-    assert_eq!((&one["launch_time"], &one["ebs_optimized"]), (&serde_json::json!("2026-12-01T09:00:00+00:00"), &serde_json::json!(false)));
+    assert_eq!(
+        (&one["launch_time"], &one["ebs_optimized"]),
+        (&serde_json::json!("2026-12-01T09:00:00+00:00"), &serde_json::json!(false))
+    );
     let states = "Filter.2.Name=instance-state-name&Filter.2.Value.1=running&Filter.2.Value.2=pending&Filter.2.Value.3=stopping&Filter.2.Value.4=stopped";
-    let first =
-        format!("/ Action=DescribeInstances&Version=2016-11-15&Filter.1.Name=tag%3Aenv&Filter.1.Value.1=a&Filter.1.Value.2=b&{states}");
+    let first = format!(
+        "/ Action=DescribeInstances&Version=2016-11-15&Filter.1.Name=tag%3Aenv&Filter.1.Value.1=a&Filter.1.Value.2=b&{states}"
+    );
     let asked = asked.lock().unwrap();
-    assert!(asked.contains(&first) && asked.contains(&format!("{first}&NextToken=two")), "{asked:?}");
+    assert!(
+        asked.contains(&first) && asked.contains(&format!("{first}&NextToken=two")),
+        "{asked:?}"
+    );
 }
 
 #[test]
 fn a_service_that_refuses_says_why() {
     let folder = tempfile::tempdir().unwrap();
     let refusal = |code: &str| {
-        let body = format!("<Response><Errors><Error><Code>{code}</Code><Message>Nothing for you.</Message></Error></Errors></Response>");
+        let body = format!(
+            "<Response><Errors><Error><Code>{code}</Code><Message>Nothing for you.</Message></Error></Errors></Response>"
+        );
         let status = if code == "UnauthorizedOperation" { 403 } else { 400 };
         serve(move |_, _| (status, body.clone())).0
     };
     let said = |url: &str, more: &str| Inventory::read(&[instances(folder.path(), url, more)]);
     let error = said(&refusal("RequestExpired"), "").unwrap_err().remove(0);
     assert_eq!(error.summary, "EC2 refuses in eu-west-1: RequestExpired");
-    assert!(error.notes.iter().any(|note| note == "Nothing for you.") && error.hints[0].contains("sign in again"), "{error:?}");
+    assert!(
+        error.notes.iter().any(|note| note == "Nothing for you.")
+            && error.hints[0].contains("sign in again"),
+        "{error:?}"
+    );
     assert!(said(&refusal("UnauthorizedOperation"), "").is_err());
-    assert!(said(&refusal("UnauthorizedOperation"), "strict_permissions: false\n").unwrap().hosts.is_empty());
+    assert!(
+        said(&refusal("UnauthorizedOperation"), "strict_permissions: false\n")
+            .unwrap()
+            .hosts
+            .is_empty()
+    );
     let (url, _) = serve(|_, _| (200, page(1, "").replace("</instancesSet>", "")));
-    assert_eq!(said(&url, "").unwrap_err()[0].summary, "EC2 in eu-west-1 answers DescribeInstances no XML", "half a page");
+    assert_eq!(
+        said(&url, "").unwrap_err()[0].summary,
+        "EC2 in eu-west-1 answers DescribeInstances no XML",
+        "half a page"
+    );
 }
 
 #[test]
@@ -80,7 +106,10 @@ fn a_busy_service_is_asked_again() {
         let busy = "<Response><Errors><Error><Code>RequestLimitExceeded</Code><Message/></Error></Errors></Response>";
         if *tries.lock().unwrap() < 3 { (503, busy.into()) } else { (200, page(1, "")) }
     });
-    assert_eq!(Inventory::read(&[instances(folder.path(), &url, "")]).unwrap().hosts_of("aws_ec2"), ["ip-1.internal"]);
+    assert_eq!(
+        Inventory::read(&[instances(folder.path(), &url, "")]).unwrap().hosts_of("aws_ec2"),
+        ["ip-1.internal"]
+    );
     assert_eq!(asked.lock().unwrap().len(), 3);
 }
 
@@ -89,14 +118,21 @@ fn answers_are_kept_where_the_file_asks_for_it() {
     let folder = tempfile::tempdir().unwrap();
     let kept = folder.path().join("cache");
     let (url, asked) = serve(|_, _| (200, page(1, "")));
-    let more = format!("cache: true\ncache_plugin: ansible.builtin.jsonfile\ncache_connection: {}\n", kept.display());
+    let more = format!(
+        "cache: true\ncache_plugin: ansible.builtin.jsonfile\ncache_connection: {}\n",
+        kept.display()
+    );
     let file = instances(folder.path(), &url, &more);
     let first = Inventory::read(std::slice::from_ref(&file)).unwrap();
     let second = Inventory::read(std::slice::from_ref(&file)).unwrap();
     assert_eq!(first.to_json_list(), second.to_json_list());
     assert_eq!(asked.lock().unwrap().len(), 1);
     let name = std::fs::read_dir(&kept).unwrap().next().unwrap().unwrap();
-    assert_eq!(std::os::unix::fs::PermissionsExt::mode(&name.metadata().unwrap().permissions()) & 0o077, 0, "others cannot read it");
+    assert_eq!(
+        std::os::unix::fs::PermissionsExt::mode(&name.metadata().unwrap().permissions()) & 0o077,
+        0,
+        "others cannot read it"
+    );
     let fresh = Reading { fresh: true, ..Reading::default() };
     Inventory::read_with(&[file], &fresh).unwrap();
     assert_eq!(asked.lock().unwrap().len(), 2);
@@ -133,27 +169,54 @@ fn machines_of_a_state() {
     let folder = folder(&[("terraform.tfstate", STATE)]);
     let read = |name: &str, text: String| {
         fs::write(folder.path().join(name), text).unwrap();
-        read_at(&folder, &[name]).unwrap_or_else(|e| panic!("{}", language::diagnostic::render_all(&e, false)))
+        read_at(&folder, &[name])
+            .unwrap_or_else(|e| panic!("{}", language::diagnostic::render_all(&e, false)))
     };
     let path = folder.path().join("terraform.tfstate").display().to_string();
     let of_state = |more: &str| {
-        let text = format!("plugin: cloud.terraform.terraform_state\nbackend_type: local\nbackend_config: {{path: '{path}'}}\n{more}");
+        let text = format!(
+            "plugin: cloud.terraform.terraform_state\nbackend_type: local\nbackend_config: {{path: '{path}'}}\n{more}"
+        );
         read("my.terraform_state.yml", text)
     };
     let usual = of_state("");
     assert_eq!(usual.hosts.keys().collect::<Vec<_>>(), ["aws_instance_web"]);
-    assert!(usual.warnings.iter().any(|w| w.summary.contains("several machines")), "{:?}", usual.warnings);
+    assert!(
+        usual.warnings.iter().any(|w| w.summary.contains("several machines")),
+        "{:?}",
+        usual.warnings
+    );
     let more = "hostnames: [private_ip]\nsearch_child_modules: true\nprovider_mapping: [{provider_name: hetznercloud/hcloud, types: [hcloud_server]}]\n";
     let all = of_state(more);
-    assert_eq!(all.hosts.keys().collect::<Vec<_>>(), ["10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4"]);
+    assert_eq!(
+        all.hosts.keys().collect::<Vec<_>>(),
+        ["10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4"]
+    );
     assert_eq!(vars(&all, "10.0.0.1")["password_data"], "(sensitive)");
-    let declared = read("told.yml", format!("plugin: cloud.terraform.terraform_provider\nproject_path: {}\n", folder.path().display()));
+    let declared = read(
+        "told.yml",
+        format!(
+            "plugin: cloud.terraform.terraform_provider\nproject_path: {}\n",
+            folder.path().display()
+        ),
+    );
     assert_eq!(declared.groups_of("told"), ["all_shops", "shop"]);
     assert_eq!(vars(&declared, "told"), json!({"port": "80", "tax": "7"}));
     fs::create_dir(folder.path().join(".terraform")).unwrap();
-    fs::write(folder.path().join(".terraform/terraform.tfstate"), r#"{"backend": {"type": "local", "config": {"path": null}}}"#).unwrap();
-    let initialised = read("told.yml", format!("plugin: terraform_provider\nproject_path: {}\n", folder.path().display()));
-    assert_eq!(initialised.groups_of("told"), ["all_shops", "shop"], "the state lies in the project, wherever this runs");
+    fs::write(
+        folder.path().join(".terraform/terraform.tfstate"),
+        r#"{"backend": {"type": "local", "config": {"path": null}}}"#,
+    )
+    .unwrap();
+    let initialised = read(
+        "told.yml",
+        format!("plugin: terraform_provider\nproject_path: {}\n", folder.path().display()),
+    );
+    assert_eq!(
+        initialised.groups_of("told"),
+        ["all_shops", "shop"],
+        "the state lies in the project, wherever this runs"
+    );
 }
 
 #[test]
@@ -165,11 +228,19 @@ fn states_come_over_http_and_from_buckets() {
     });
     let read = |kind: &str, config: &str| {
         let path = folder.path().join("x.terraform_state.yml");
-        let text = format!("plugin: terraform_state\nbackend_type: {kind}\nbackend_config: {{{config}}}\nhostnames: ['tag:Name']\n");
+        let text = format!(
+            "plugin: terraform_state\nbackend_type: {kind}\nbackend_config: {{{config}}}\nhostnames: ['tag:Name']\n"
+        );
         std::fs::write(&path, text).unwrap();
         Inventory::read(&[path.display().to_string()])
     };
-    assert_eq!(read("http", &format!("address: '{url}/state', username: me, password: x")).unwrap().hosts.len(), 2);
+    assert_eq!(
+        read("http", &format!("address: '{url}/state', username: me, password: x"))
+            .unwrap()
+            .hosts
+            .len(),
+        2
+    );
     let bucket = |key: &str| {
         let keys = "region: eu-west-1, access_key: A, secret_key: B";
         read("s3", &format!("bucket: states, key: {key}, {keys}, endpoints: {{s3: '{url}'}}"))
@@ -199,14 +270,27 @@ fn containers_of_an_engine() {
     let address = url.replace("http:", "tcp:");
     let read = |more: &str| {
         let path = folder.path().join("docker.yml");
-        std::fs::write(&path, format!("plugin: community.docker.docker_containers\ndocker_host: {address}\n{more}")).unwrap();
+        std::fs::write(
+            &path,
+            format!("plugin: community.docker.docker_containers\ndocker_host: {address}\n{more}"),
+        )
+        .unwrap();
         Inventory::read(&[path.display().to_string()]).unwrap()
     };
-    let inventory = read("keyed_groups: [{key: docker_config.Labels.tier, prefix: tier}]\ncompose: {state: docker_state.Running}\n");
-    assert_eq!((inventory.groups_of("web"), inventory.groups_of("old")), (vec!["tier_web".to_owned()], vec!["tier_old".to_owned()]));
+    let inventory = read(
+        "keyed_groups: [{key: docker_config.Labels.tier, prefix: tier}]\ncompose: {state: docker_state.Running}\n",
+    );
+    assert_eq!(
+        (inventory.groups_of("web"), inventory.groups_of("old")),
+        (vec!["tier_web".to_owned()], vec!["tier_old".to_owned()])
+    );
     let web = vars(&inventory, "web");
-    assert_eq!((&web["ansible_docker_docker_host"], &web["state"], web.get("docker_config")), (&json!(address), &json!(true), None));
-    let inventory = read("connection_type: ssh\nfilters: [{include: docker_state.Running}, {exclude: true}]\n");
+    assert_eq!(
+        (&web["ansible_docker_docker_host"], &web["state"], web.get("docker_config")),
+        (&json!(address), &json!(true), None)
+    );
+    let inventory =
+        read("connection_type: ssh\nfilters: [{include: docker_state.Running}, {exclude: true}]\n");
     assert_eq!(inventory.hosts.keys().collect::<Vec<_>>(), ["web"]);
     assert_eq!(vars(&inventory, "web")["ansible_ssh_host"], "127.0.0.1");
 }
@@ -224,16 +308,26 @@ fn servers_of_hetzner() {
         };
         let pages = |next: Option<u32>| json!({"pagination": {"next_page": next}});
         let text = match target {
-            "/v1/servers?page=1&per_page=50" => json!({"servers": [server(1, "running")], "meta": pages(Some(2))}),
-            "/v1/servers?page=2&per_page=50" => json!({"servers": [server(2, "off")], "meta": pages(None)}),
-            "/v1/networks?page=1&per_page=50" => json!({"networks": [{"id": 7, "name": "inner"}], "meta": pages(None)}),
+            "/v1/servers?page=1&per_page=50" => {
+                json!({"servers": [server(1, "running")], "meta": pages(Some(2))})
+            }
+            "/v1/servers?page=2&per_page=50" => {
+                json!({"servers": [server(2, "off")], "meta": pages(None)})
+            }
+            "/v1/networks?page=1&per_page=50" => {
+                json!({"networks": [{"id": 7, "name": "inner"}], "meta": pages(None)})
+            }
             _ => return (403, json!({"error": {"code": "forbidden"}}).to_string()),
         };
         (200, text.to_string())
     });
     let read = |more: &str| {
         let path = folder.path().join("my.hcloud.yml");
-        std::fs::write(&path, format!("plugin: hetzner.hcloud.hcloud\napi_endpoint: {url}/v1\napi_token: t\n{more}")).unwrap();
+        std::fs::write(
+            &path,
+            format!("plugin: hetzner.hcloud.hcloud\napi_endpoint: {url}/v1\napi_token: t\n{more}"),
+        )
+        .unwrap();
         Inventory::read(&[path.display().to_string()])
     };
     let all = read("keyed_groups: [{key: hcloud_labels, prefix: l}]\n").unwrap();
@@ -242,13 +336,24 @@ fn servers_of_hetzner() {
         (vec!["s1".into(), "s2".into()], vec!["hcloud".to_owned(), "l_env_prod".into()])
     );
     let one = vars(&all, "s1");
-    assert_eq!((&one["ansible_host"], &one["hcloud_ipv6"]), (&json!("1.2.3.1"), &json!("2001:db8::1")));
-    assert_eq!(one["hcloud_private_networks"], json!([{"id": 7, "name": "inner", "ip": "10.0.0.1"}]));
+    assert_eq!(
+        (&one["ansible_host"], &one["hcloud_ipv6"]),
+        (&json!("1.2.3.1"), &json!("2001:db8::1"))
+    );
+    assert_eq!(
+        one["hcloud_private_networks"],
+        json!([{"id": 7, "name": "inner", "ip": "10.0.0.1"}])
+    );
     assert_eq!(asked.lock().unwrap().len(), 3);
-    let inner = read("network: inner\nconnect_with: private_ipv4\nhostname: 'x-{{ hcloud_name }}'\n").unwrap();
+    let inner =
+        read("network: inner\nconnect_with: private_ipv4\nhostname: 'x-{{ hcloud_name }}'\n")
+            .unwrap();
     assert_eq!(vars(&inner, "x-s2")["ansible_host"], "10.0.0.2");
     assert!(read("network: other\n").unwrap().hosts.is_empty());
-    assert_eq!(read("label_selector: a=b\n").unwrap_err()[0].summary, "Hetzner Cloud refuses /servers: 403 Said");
+    assert_eq!(
+        read("label_selector: a=b\n").unwrap_err()[0].summary,
+        "Hetzner Cloud refuses /servers: 403 Said"
+    );
 }
 
 #[test]
@@ -262,16 +367,30 @@ fn databases_of_amazon() {
                  <TagList><Tag><Key>env</Key><Value>prod</Value></Tag></TagList></DBInstance>"
             )
         };
-        let (first, marker) =
-            if body.contains("Marker=m") { (one("b", "stopped"), "") } else { (one("a", "available"), "<Marker>m</Marker>") };
-        let result = format!("<DescribeDBInstancesResult><DBInstances>{first}</DBInstances>{marker}</DescribeDBInstancesResult>");
+        let (first, marker) = if body.contains("Marker=m") {
+            (one("b", "stopped"), "")
+        } else {
+            (one("a", "available"), "<Marker>m</Marker>")
+        };
+        let result = format!(
+            "<DescribeDBInstancesResult><DBInstances>{first}</DBInstances>{marker}</DescribeDBInstancesResult>"
+        );
         (200, format!("<DescribeDBInstancesResponse>{result}</DescribeDBInstancesResponse>"))
     });
     let path = folder.path().join("aws_rds.yaml");
     let keys = "regions: [eu-west-1]\naccess_key: A\nsecret_key: B\n";
-    std::fs::write(&path, format!("plugin: aws_rds\nendpoint_url: {url}\n{keys}keyed_groups: [{{key: rds_tags.env}}]\n")).unwrap();
+    std::fs::write(
+        &path,
+        format!(
+            "plugin: aws_rds\nendpoint_url: {url}\n{keys}keyed_groups: [{{key: rds_tags.env}}]\n"
+        ),
+    )
+    .unwrap();
     let inventory = Inventory::read(&[path.display().to_string()]).unwrap();
-    assert_eq!((inventory.hosts_of("aws_rds"), inventory.hosts_of("_prod")), (vec!["a".to_owned()], vec!["a".to_owned()]));
+    assert_eq!(
+        (inventory.hosts_of("aws_rds"), inventory.hosts_of("_prod")),
+        (vec!["a".to_owned()], vec!["a".to_owned()])
+    );
     let one = vars(&inventory, "a");
     assert_eq!((&one["region"], &one["endpoint"]["port"]), (&json!("eu-west-1"), &json!(5432)));
 }

@@ -80,15 +80,26 @@ impl Guard {
 
     /// Creates a guard that the run consults before each change. With `confirm`, the user can
     /// approve unreviewed changes.
-    pub(crate) fn checking_ahead(saved: Plan, unreported: Option<Vec<Unreported>>, confirm: Option<Confirm>) -> Guard {
+    pub(crate) fn checking_ahead(
+        saved: Plan,
+        unreported: Option<Vec<Unreported>>,
+        confirm: Option<Confirm>,
+    ) -> Guard {
         let by_host_and_task = |all: Vec<Unreported>| {
             let mut index: HashMap<(String, String), Vec<UnreportedAction>> = HashMap::new();
             for Unreported { action, hosts } in all {
-                hosts.into_iter().for_each(|host| index.entry((host, action.path.clone())).or_default().push(action.clone()));
+                hosts.into_iter().for_each(|host| {
+                    index.entry((host, action.path.clone())).or_default().push(action.clone())
+                });
             }
             index
         };
-        Guard { unreported: unreported.map(by_host_and_task), checks_ahead: true, confirm, ..Guard::new(saved) }
+        Guard {
+            unreported: unreported.map(by_host_and_task),
+            checks_ahead: true,
+            confirm,
+            ..Guard::new(saved)
+        }
     }
 
     /// Returns the saved plan that the run is checked against.
@@ -119,19 +130,32 @@ impl Guard {
         if let Some(review) = state.running.get(&task.id) {
             return review.clone();
         }
-        let review = Arc::new(if state.unknown_includes.iter().any(|prefix| task.path.starts_with(prefix)) {
-            TaskReview::unrestricted()
-        } else {
-            let rows = self.rows(task, host).filter(|(position, _)| !state.used.contains(position)).map(|(_, row)| row);
-            let unreported = self.unreported.as_ref().and_then(|all| all.get(&(host.to_owned(), task.path.to_string())));
-            TaskReview::new(rows, unreported.map_or(&[], Vec::as_slice), &state.not_made, self.unreported.is_none())
-        });
+        let review = Arc::new(
+            if state.unknown_includes.iter().any(|prefix| task.path.starts_with(prefix)) {
+                TaskReview::unrestricted()
+            } else {
+                let rows = self
+                    .rows(task, host)
+                    .filter(|(position, _)| !state.used.contains(position))
+                    .map(|(_, row)| row);
+                let unreported = self
+                    .unreported
+                    .as_ref()
+                    .and_then(|all| all.get(&(host.to_owned(), task.path.to_string())));
+                TaskReview::new(
+                    rows,
+                    unreported.map_or(&[], Vec::as_slice),
+                    &state.not_made,
+                    self.unreported.is_none(),
+                )
+            },
+        );
         state.running.insert(task.id, review.clone());
         review
     }
 
-    /// Decides whether a task may make the changes in `found`. If they were not reviewed and the user does not confirm them, records the
-    /// deviation and stops the host.
+    /// Decides whether a task may make the changes in `found`. If they were not reviewed and the
+    /// user does not confirm them, records the deviation and stops the host.
     pub(crate) async fn approve(&self, task: &TaskName, host: &str, mut found: Row) -> bool {
         if self.has_stopped(host) {
             return false;
@@ -140,10 +164,18 @@ impl Guard {
         if differences.is_empty() {
             return true;
         }
-        tracing::debug!(host, changes = found.changes.len(), "changes are not in the reviewed plan");
+        tracing::debug!(
+            host,
+            changes = found.changes.len(),
+            "changes are not in the reviewed plan"
+        );
         if let Some(confirm) = self.confirm.clone() {
-            let question = PlannedTask { hosts: [(host.to_owned(), found)].into(), ..PlannedTask::of(task) };
-            if tokio::task::spawn_blocking(move || confirm(&question)).await.is_ok_and(|is_confirmed| is_confirmed) {
+            let question =
+                PlannedTask { hosts: [(host.to_owned(), found)].into(), ..PlannedTask::of(task) };
+            if tokio::task::spawn_blocking(move || confirm(&question))
+                .await
+                .is_ok_and(|is_confirmed| is_confirmed)
+            {
                 return true;
             }
         }
@@ -166,7 +198,13 @@ impl Guard {
 
     fn stop(&self, task: &TaskName, host: &str, differences: Vec<Difference>) {
         let task = format!("{} ({})", task.name, task.place);
-        let deviation = |(what, expected, found)| Deviation { host: host.to_owned(), task: task.clone(), what, expected, found };
+        let deviation = |(what, expected, found)| Deviation {
+            host: host.to_owned(),
+            task: task.clone(),
+            what,
+            expected,
+            found,
+        };
         lock(&self.found).extend(differences.into_iter().map(deviation));
         lock(&self.hosts).entry(host.to_owned()).or_default().has_deviated = true;
         if let Some(stop) = self.on_deviation.get() {
@@ -174,13 +212,25 @@ impl Guard {
         }
     }
 
-    /// Returns the plan's rows for a task on a host, matched by path or, in plans without paths, by play and source position.
-    fn rows<'a>(&'a self, task: &TaskName, host: &'a str) -> impl Iterator<Item = (Position, &'a Row)> {
+    /// Returns the plan's rows for a task on a host, matched by path or, in plans without paths, by
+    /// play and source position.
+    fn rows<'a>(
+        &'a self,
+        task: &TaskName,
+        host: &'a str,
+    ) -> impl Iterator<Item = (Position, &'a Row)> {
         let current_play = (!self.by_path).then(|| lock(&self.play).clone());
-        let positions = self.tasks.get(if self.by_path { &*task.path } else { task.place.as_str() }).into_iter().flatten();
+        let positions = self
+            .tasks
+            .get(if self.by_path { &*task.path } else { task.place.as_str() })
+            .into_iter()
+            .flatten();
         positions.filter_map(move |&(play, at)| {
             let planned = &self.saved.plays[play];
-            let row = planned.tasks[at].hosts.get(host).filter(|_| current_play.as_ref().is_none_or(|name| *name == planned.name))?;
+            let row = planned.tasks[at]
+                .hosts
+                .get(host)
+                .filter(|_| current_play.as_ref().is_none_or(|name| *name == planned.name))?;
             Some(((play, at), row))
         })
     }
@@ -188,7 +238,10 @@ impl Guard {
     /// Updates what later tasks may do on a host after one of its tasks has finished.
     fn finish_task(&self, task: &TaskName, host: &str, result: &TaskResult) {
         let rows: Vec<(Position, &Row)> = self.rows(task, host).collect();
-        if !self.checks_ahead && !result.is_failure() && !rows.iter().any(|(_, row)| row.is_unknown()) {
+        if !self.checks_ahead
+            && !result.is_failure()
+            && !rows.iter().any(|(_, row)| row.is_unknown())
+        {
             let is_unrestricted = self.review(task, host).allows_subject("");
             let differences = self.retain_unreviewed(task, host, &mut Row::of(result));
             if !is_unrestricted && !differences.is_empty() {
@@ -197,22 +250,41 @@ impl Guard {
         }
         let failed_in_plan = rows.iter().any(|(_, row)| row.failed && row.status == Status::Failed);
         if failed_in_plan && !result.is_failure() && self.confirm.is_none() {
-            self.stop(task, host, vec![("the end of the reviewed part".into(), "a failure".into(), "no failure".into())]);
+            self.stop(
+                task,
+                host,
+                vec![(
+                    "the end of the reviewed part".into(),
+                    "a failure".into(),
+                    "no failure".into(),
+                )],
+            );
         }
         let mut hosts = lock(&self.hosts);
         let state = hosts.entry(host.to_owned()).or_default();
         state.running.remove(&task.id);
-        if rows.iter().any(|&((play, at), row)| may_bring_tasks(&self.saved.plays[play].tasks[at], row)) {
+        if rows
+            .iter()
+            .any(|&((play, at), row)| may_bring_tasks(&self.saved.plays[play].tasks[at], row))
+        {
             state.unknown_includes.push(format!("{}[", task.path));
         }
         if result.status == Status::Failed && !result.is_failure() {
-            let planned = rows.iter().filter(|(_, row)| !row.is_unknown() && !row.is_forgiven()).flat_map(|(_, row)| &row.changes);
-            state.not_made.extend(planned.filter(|change| change.action != protocol::change::Action::Run).cloned());
+            let planned = rows
+                .iter()
+                .filter(|(_, row)| !row.is_unknown() && !row.is_forgiven())
+                .flat_map(|(_, row)| &row.changes);
+            state.not_made.extend(
+                planned.filter(|change| change.action != protocol::change::Action::Run).cloned(),
+            );
             // Later tasks may already have been prepared speculatively.
             state.running.clear();
         }
         if task.handler && !result.changes.is_empty() {
-            let unused: Vec<_> = rows.iter().filter(|(position, row)| !state.used.contains(position) && row.says_anything()).collect();
+            let unused: Vec<_> = rows
+                .iter()
+                .filter(|(position, row)| !state.used.contains(position) && row.says_anything())
+                .collect();
             let this_run = same(unused.iter().map(|(_, row)| *row), &Row::of(result));
             state.used.extend(this_run.map(|(at, _)| unused[at].0));
         }

@@ -5,15 +5,40 @@ use crate::event::{Changed, Status};
 
 fn field(name: &str, before: &str, after: Option<&str>) -> PlannedField {
     let before = Some(before).filter(|b| *b != "?");
-    let seal = Some(Fingerprint { before: before.map(|b| format!("s-{b}")), after: after.map(|a| format!("s-{a}")), anywhere: None });
+    let seal = Some(Fingerprint {
+        before: before.map(|b| format!("s-{b}")),
+        after: after.map(|a| format!("s-{a}")),
+        anywhere: None,
+    });
     let before = before.unwrap_or("(known after apply)");
     let after = after.map_or_else(|| Value::str("(known after apply)"), Value::str);
-    PlannedField { name: name.into(), before: before.into(), after, diff: None, partial: None, seal }
+    PlannedField {
+        name: name.into(),
+        before: before.into(),
+        after,
+        diff: None,
+        partial: None,
+        seal,
+    }
 }
 
 fn row(fields: Vec<PlannedField>) -> Row {
-    let change = PlannedChange { action: Action::Update, kind: "file".into(), name: "/x".into(), fields, needed: false, brought_by: None };
-    Row { status: Status::Ok, changed: Changed::Yes, failed: false, reason: None, delegate: None, changes: vec![change] }
+    let change = PlannedChange {
+        action: Action::Update,
+        kind: "file".into(),
+        name: "/x".into(),
+        fields,
+        needed: false,
+        brought_by: None,
+    };
+    Row {
+        status: Status::Ok,
+        changed: Changed::Yes,
+        failed: false,
+        reason: None,
+        delegate: None,
+        changes: vec![change],
+    }
 }
 
 fn plan(module: &str, rows: Vec<Row>) -> Plan {
@@ -28,7 +53,13 @@ fn plan(module: &str, rows: Vec<Row>) -> Plan {
     };
     let tasks = rows.into_iter().map(task).collect();
     Plan {
-        plays: vec![super::super::PlannedPlay { name: "p".into(), hosts: vec!["h".into()], tasks, undeclared: false, wave: None }],
+        plays: vec![super::super::PlannedPlay {
+            name: "p".into(),
+            hosts: vec!["h".into()],
+            tasks,
+            undeclared: false,
+            wave: None,
+        }],
         ..Plan::default()
     }
 }
@@ -40,17 +71,38 @@ fn told(saved: Vec<Row>, found: Vec<Row>) -> Vec<String> {
 
 #[test]
 fn the_same_is_no_deviation_and_the_unknown_may_become_known() {
-    assert!(told(vec![row(vec![field("mode", "1", Some("2"))])], vec![row(vec![field("mode", "1", Some("2"))])]).is_empty());
-    assert!(told(vec![row(vec![field("mode", "1", None)])], vec![row(vec![field("mode", "1", Some("2"))])]).is_empty());
+    assert!(
+        told(
+            vec![row(vec![field("mode", "1", Some("2"))])],
+            vec![row(vec![field("mode", "1", Some("2"))])]
+        )
+        .is_empty()
+    );
+    assert!(
+        told(
+            vec![row(vec![field("mode", "1", None)])],
+            vec![row(vec![field("mode", "1", Some("2"))])]
+        )
+        .is_empty()
+    );
     let made = |action| {
         let mut row = row(vec![field("mode", "1", Some("2"))]);
         row.changes[0].action = action;
         vec![row]
     };
-    let before_unknown = || vec![row(vec![field("mode", "?", Some("2")), field("owner", "?", Some("me"))])];
-    assert!(told(before_unknown(), made(Action::Create)).is_empty(), "what a command makes may be there or not");
+    let before_unknown =
+        || vec![row(vec![field("mode", "?", Some("2")), field("owner", "?", Some("me"))])];
+    assert!(
+        told(before_unknown(), made(Action::Create)).is_empty(),
+        "what a command makes may be there or not"
+    );
     assert!(!told(before_unknown(), vec![row(vec![field("mode", "1", Some("3"))])]).is_empty());
-    let unknown = Row { status: Status::Unknown, changed: Changed::Unknown, changes: Vec::new(), ..row(Vec::new()) };
+    let unknown = Row {
+        status: Status::Unknown,
+        changed: Changed::Unknown,
+        changes: Vec::new(),
+        ..row(Vec::new())
+    };
     assert!(told(vec![unknown.clone()], vec![row(vec![field("mode", "1", Some("2"))])]).is_empty());
     assert!(told(vec![unknown], Vec::new()).is_empty());
 }
@@ -60,19 +112,40 @@ fn where_lists_are_fetched_first_a_newer_version_is_as_planned() {
     let package = |name: &str, action, version: &str| {
         let after = Some(version).filter(|version| !version.ends_with(" or newer"));
         let fields = vec![PlannedField { after: version.into(), ..field("version", "0.9", after) }];
-        PlannedChange { action, kind: "package".into(), name: name.into(), fields, needed: false, brought_by: None }
+        PlannedChange {
+            action,
+            kind: "package".into(),
+            name: name.into(),
+            fields,
+            needed: false,
+            brought_by: None,
+        }
     };
     let tasks = |changes: Vec<PlannedChange>| vec![Row { changes, ..row(Vec::new()) }];
-    let planned = || tasks(vec![package("lib1", Action::Create, "1 or newer"), package("tool", Action::Update, "1 or newer")]);
+    let planned = || {
+        tasks(vec![
+            package("lib1", Action::Create, "1 or newer"),
+            package("tool", Action::Update, "1 or newer"),
+        ])
+    };
     for version in ["1", "2", "2 or newer"] {
-        let found = vec![package("lib2", Action::Create, version), package("tool", Action::Update, version)];
+        let found = vec![
+            package("lib2", Action::Create, version),
+            package("tool", Action::Update, version),
+        ];
         assert!(told(planned(), tasks(found)).is_empty(), "{version}");
     }
     let removes = vec![package("tool", Action::Update, "2"), package("web", Action::Delete, "0")];
     assert_eq!(told(planned(), tasks(removes)), ["package web: no change / to remove"]);
     let exact = || tasks(vec![package("tool", Action::Update, "1")]);
-    assert_eq!(told(exact(), tasks(vec![package("tool", Action::Update, "2")])), ["package tool: version to be: 1 / 2"]);
-    assert!(told(exact(), tasks(vec![package("tool", Action::Update, "1 or newer")])).is_empty(), "the lists have grown old since");
+    assert_eq!(
+        told(exact(), tasks(vec![package("tool", Action::Update, "2")])),
+        ["package tool: version to be: 1 / 2"]
+    );
+    assert!(
+        told(exact(), tasks(vec![package("tool", Action::Update, "1 or newer")])).is_empty(),
+        "the lists have grown old since"
+    );
     assert_eq!(told(exact(), tasks(vec![package("tool", Action::Update, "2 or newer")])).len(), 1);
     let more = vec![package("tool", Action::Update, "1"), package("more", Action::Create, "1")];
     assert_eq!(told(exact(), tasks(more)), ["package more: no change / to create"]);
@@ -81,43 +154,73 @@ fn where_lists_are_fetched_first_a_newer_version_is_as_planned() {
 #[test]
 fn every_difference_is_told() {
     let saved = || vec![row(vec![field("mode", "1", Some("2"))])];
-    assert_eq!(told(saved(), vec![row(vec![field("mode", "9", Some("2"))])]), ["file /x: mode: 1 / 9"]);
-    assert_eq!(told(saved(), vec![row(vec![field("mode", "1", Some("3"))])]), ["file /x: mode to be: 2 / 3"]);
+    assert_eq!(
+        told(saved(), vec![row(vec![field("mode", "9", Some("2"))])]),
+        ["file /x: mode: 1 / 9"]
+    );
+    assert_eq!(
+        told(saved(), vec![row(vec![field("mode", "1", Some("3"))])]),
+        ["file /x: mode to be: 2 / 3"]
+    );
     assert_eq!(told(saved(), Vec::new()), ["file /x: to change (mode) / no such change is needed"]);
     assert_eq!(told(Vec::new(), saved()), ["file /x: no change / to change (mode)"]);
     let more = vec![row(vec![field("mode", "1", Some("2")), field("owner", "a", Some("b"))])];
     assert_eq!(told(saved(), more), ["file /x: owner: as declared / a"]);
-    let failed = Row { failed: true, reason: Some("no space".into()), changes: Vec::new(), ..row(Vec::new()) };
+    let failed = Row {
+        failed: true,
+        reason: Some("no space".into()),
+        changes: Vec::new(),
+        ..row(Vec::new())
+    };
     assert_eq!(told(saved(), vec![failed]), ["file: no failure / no space"]);
 }
 
 /// Builds a change with its content as diffs. An old value of `?` means that it was unknown at plan
 /// time.
-fn change(action: Action, kind: &str, name: &str, fields: &[(&str, &str, Option<&str>)]) -> PlannedChange {
+fn change(
+    action: Action,
+    kind: &str,
+    name: &str,
+    fields: &[(&str, &str, Option<&str>)],
+) -> PlannedChange {
     let fields = fields.iter().map(|(name, before, diff)| {
         let diff = diff.map(str::to_owned);
         let partial = (diff.is_some() && *before == "?").then_some(Partial::Lines);
         PlannedField { diff, partial, ..field(name, before, Some("x")) }
     });
-    PlannedChange { action, kind: kind.into(), name: name.into(), fields: fields.collect(), needed: false, brought_by: None }
+    PlannedChange {
+        action,
+        kind: kind.into(),
+        name: name.into(),
+        fields: fields.collect(),
+        needed: false,
+        brought_by: None,
+    }
 }
 
 #[test]
 fn a_command_runs_unless_what_it_makes_is_there() {
     let command = |name: &str| Row {
-        changes: vec![PlannedChange { brought_by: Some("`init`".into()), ..change(Action::Run, "command", name, &[]) }],
+        changes: vec![PlannedChange {
+            brought_by: Some("`init`".into()),
+            ..change(Action::Run, "command", name, &[])
+        }],
         ..row(Vec::new())
     };
     assert!(told(vec![command("make key")], vec![command("make key")]).is_empty());
     assert!(told(vec![command("make key")], Vec::new()).is_empty());
-    assert_eq!(told(vec![command("make key")], vec![command("make all")]), ["command make all: no change / to run"]);
+    assert_eq!(
+        told(vec![command("make key")], vec![command("make all")]),
+        ["command make all: no change / to run"]
+    );
 }
 
 #[test]
 fn what_something_else_was_to_bring_may_be_there_and_nothing_else() {
     use Action::{Create, Delete, Update};
     let found = |planned: &[PlannedChange], now: &[PlannedChange]| {
-        let row = |changes: &[PlannedChange]| vec![Row { changes: changes.to_vec(), ..row(Vec::new()) }];
+        let row =
+            |changes: &[PlannedChange]| vec![Row { changes: changes.to_vec(), ..row(Vec::new()) }];
         told(row(planned), row(now))
     };
     let edit = [change(Update, "file", "/etc/shop/conf", &[("content", "?", Some("+a = 1\n"))])];
@@ -130,20 +233,33 @@ fn what_something_else_was_to_bring_may_be_there_and_nothing_else() {
     );
     assert!(found(&edit, &[]).is_empty(), "the package brought the line");
     let link = [change(Delete, "file", "/etc/shop/default", &[("state", "?", None)])];
-    assert!(found(&link, &[change(Delete, "link", "/etc/shop/default", &[("state", "link", None)])]).is_empty());
-    assert_eq!(found(&link, &[change(Delete, "link", "/etc/shop", &[("state", "link", None)])]).len(), 1);
+    assert!(
+        found(&link, &[change(Delete, "link", "/etc/shop/default", &[("state", "link", None)])])
+            .is_empty()
+    );
+    assert_eq!(
+        found(&link, &[change(Delete, "link", "/etc/shop", &[("state", "link", None)])]).len(),
+        1
+    );
     let new = [change(Create, "file", "/etc/shop/conf", &[("state", "?", None)])];
     let folder = |name| change(Create, "directory", name, &[("state", "absent", None)]);
     assert!(found(&new, &[folder("/etc/shop"), new[0].clone()]).is_empty());
     assert_eq!(found(&new, &[folder("/etc/other"), new[0].clone()]).len(), 1);
     let unit = |field, before| change(Update, "unit", "shop.service", &[(field, before, None)]);
-    assert!(found(&[unit("enabled", "?"), unit("state", "?")], &[unit("state", "inactive")]).is_empty());
+    assert!(
+        found(&[unit("enabled", "?"), unit("state", "?")], &[unit("state", "inactive")]).is_empty()
+    );
     assert_eq!(found(&[unit("enabled", "?")], &[unit("masked", "no")]).len(), 1);
 }
 
 #[test]
 fn tasks_of_an_unknown_include_are_nothing_new() {
-    let unknown = Row { status: Status::Unknown, changed: Changed::Unknown, changes: Vec::new(), ..row(Vec::new()) };
+    let unknown = Row {
+        status: Status::Unknown,
+        changed: Changed::Unknown,
+        changes: Vec::new(),
+        ..row(Vec::new())
+    };
     let saved = plan("include_tasks", vec![unknown.clone()]);
     let new = plan("include_tasks", vec![unknown, row(vec![field("mode", "1", Some("2"))])]);
     assert!(deviations(&saved, &new, "h", false).is_empty());

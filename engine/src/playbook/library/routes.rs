@@ -31,20 +31,30 @@ pub(in crate::playbook) fn meaning(name: &str, near: &Path) -> Result<Meaning, S
     if sent.name != name && python_action(&sent.name).is_some() {
         // The action calls the module by the task's original name, which may be redirected
         // elsewhere.
-        return Ok(Meaning { module: Route { name: name.to_owned(), ..sent.clone() }, action: Some(sent.name) });
+        return Ok(Meaning {
+            module: Route { name: name.to_owned(), ..sent.clone() },
+            action: Some(sent.name),
+        });
     }
     Ok(Meaning { module: redirects::follow(&MODULE, name, &near)?, action: None })
 }
 
-/// Returns true if the `module_defaults` entry `name` applies to `module`: both resolve to the same module or action after redirects.
+/// Returns true if the `module_defaults` entry `name` applies to `module`: both resolve to the same
+/// module or action after redirects.
 pub(crate) fn is_same(name: &str, module: &str, near: &Path) -> bool {
     let end = |name: &str| {
         let full = name.split('.').count() > 2 && !known_module(name);
         let meaning = full.then(|| meaning(name, near).ok()).flatten();
-        meaning.map_or_else(|| name.to_owned(), |meaning| meaning.action.unwrap_or(meaning.module.name))
+        meaning.map_or_else(
+            || name.to_owned(),
+            |meaning| meaning.action.unwrap_or(meaning.module.name),
+        )
     };
     let (one, other) = (end(name), end(module));
-    one == other || known_module(&one) && known_module(&other) && super::super::short_name(&one) == super::super::short_name(&other)
+    one == other
+        || known_module(&one)
+            && known_module(&other)
+            && super::super::short_name(&one) == super::super::short_name(&other)
 }
 
 /// Returns the Python action plugin that implements a fully qualified module name.

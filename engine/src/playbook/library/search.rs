@@ -5,7 +5,12 @@ use std::path::{Path, PathBuf};
 /// Returns the search path for one kind of file (`files`, `templates`, `vars`): the enclosing roles
 /// (innermost first), the directories of the enclosing task files (`dirs` lists the innermost
 /// last), and then the playbook.
-pub fn folders<'a>(kind: &str, roles: impl IntoIterator<Item = &'a Path>, dirs: &'a [PathBuf], play: Option<&'a Path>) -> Vec<PathBuf> {
+pub fn folders<'a>(
+    kind: &str,
+    roles: impl IntoIterator<Item = &'a Path>,
+    dirs: &'a [PathBuf],
+    play: Option<&'a Path>,
+) -> Vec<PathBuf> {
     let around = roles.into_iter().chain(dirs.iter().rev().map(PathBuf::as_path)).chain(play);
     distinct(around.flat_map(|dir| [dir.join(kind), dir.to_path_buf()]))
 }
@@ -14,7 +19,8 @@ pub fn folders<'a>(kind: &str, roles: impl IntoIterator<Item = &'a Path>, dirs: 
 /// that a name resolves to a sibling file. The role's directories follow, then the playbook's.
 pub fn task_folders(role: Option<&Path>, dirs: &[PathBuf], play: &Path) -> Vec<PathBuf> {
     let near = dirs.iter().rev().filter(|dir| role.is_none() || *dir != play).cloned();
-    let whole = role.into_iter().chain([play]).flat_map(|dir| [dir.join("tasks"), dir.to_path_buf()]);
+    let whole =
+        role.into_iter().chain([play]).flat_map(|dir| [dir.join("tasks"), dir.to_path_buf()]);
     distinct(near.chain(whole))
 }
 

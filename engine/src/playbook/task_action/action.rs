@@ -1,6 +1,8 @@
 //! Parses a task's module and arguments, in every form that Ansible accepts.
 
-use crate::playbook::actions::{is_command, is_command_option, known_module, known_names, short_name, takes_text};
+use crate::playbook::actions::{
+    is_command, is_command_option, known_module, known_names, short_name, takes_text,
+};
 use crate::playbook::controller_actions::{self, Trait};
 use crate::playbook::key_value::{Finder, Unbalanced};
 use crate::playbook::keywords::{is_template, kind};
@@ -20,12 +22,16 @@ fn is_slip(name: &str) -> bool {
     let short = short_name(name);
     // A fully qualified collection name is not a typo.
     let foreign = name.split('.').count() > 2 && !name.starts_with("ansible.");
-    !foreign && !LOOKALIKE_MODULES.contains(&short) && known_names().any(|known| modules::shared_arguments::is_slip(short, known))
+    !foreign
+        && !LOOKALIKE_MODULES.contains(&short)
+        && known_names().any(|known| modules::shared_arguments::is_slip(short, known))
 }
 
 /// Builds the error for an unknown module, suggesting the closest name.
 pub fn unknown_module(name: &str, place: &Place) -> Diagnostic {
-    let error = Diagnostic::input(format!("unknown module `{name}`")).at(place).nearest(short_name(name), known_names());
+    let error = Diagnostic::input(format!("unknown module `{name}`"))
+        .at(place)
+        .nearest(short_name(name), known_names());
     let why = "This often indicates a misspelling, missing collection, or incorrect module path.";
     let error = error.said(format!("couldn't resolve module/action '{name}'. {why}"));
     if is_slip(name) {
@@ -35,19 +41,31 @@ pub fn unknown_module(name: &str, place: &Place) -> Diagnostic {
     if let Some(how) = library::how_to_install_collection(name, place.source.path()) {
         return error.hint(how);
     }
-    let error = if error.hints.is_empty() { error.hint("`engine modules` lists all there are") } else { error };
+    let error = if error.hints.is_empty() {
+        error.hint("`engine modules` lists all there are")
+    } else {
+        error
+    };
     error.hint("others are found in `library` beside the playbook or role, in collections, and in an ansible-core installed here")
 }
 
 impl Reader<'_> {
     /// Parses `module: value`, `action: value` or `local_action: value`, with the task's `args` as
     /// defaults.
-    pub(in crate::playbook) fn action(&mut self, key: &Node, value: &Node, args: Option<&Node>) -> Option<Action> {
+    pub(in crate::playbook) fn action(
+        &mut self,
+        key: &Node,
+        value: &Node,
+        args: Option<&Node>,
+    ) -> Option<Action> {
         let place = key.place().clone();
         let mut action = match key.as_str()? {
             word @ ("action" | "local_action") => {
                 let called = self.called(word, value)?;
-                if !known_module(&called.module) && !is_template(&called.module) && !self.files.may_have(&called.module, self.path) {
+                if !known_module(&called.module)
+                    && !is_template(&called.module)
+                    && !self.files.may_have(&called.module, self.path)
+                {
                     self.unknown_module(&called.module, &called.place, true);
                 }
                 Action { local: word == "local_action", ..called }
@@ -72,7 +90,10 @@ impl Reader<'_> {
         }
         match library::routes::meaning(name, self.path).map(|meaning| meaning.module) {
             Ok(route) => {
-                route.warnings.into_iter().for_each(|warning| self.files.warn(Diagnostic::input(warning).at(place)));
+                route
+                    .warnings
+                    .into_iter()
+                    .for_each(|warning| self.files.warn(Diagnostic::input(warning).at(place)));
                 route.name
             }
             Err(why) => {
@@ -82,9 +103,15 @@ impl Reader<'_> {
         }
     }
 
-    /// Records the error for an unknown module. With `may_wait`, only if the name is clearly a typo: the task may never run, so other names
-    /// are checked when the play is expanded or the task is reached.
-    pub(in crate::playbook) fn unknown_module(&mut self, name: &str, place: &Place, may_wait: bool) {
+    /// Records the error for an unknown module. With `may_wait`, only if the name is clearly a
+    /// typo: the task may never run, so other names are checked when the play is expanded or the
+    /// task is reached.
+    pub(in crate::playbook) fn unknown_module(
+        &mut self,
+        name: &str,
+        place: &Place,
+        may_wait: bool,
+    ) {
         let error = unknown_module(name, place);
         if !may_wait || is_slip(name) {
             self.error(error);
@@ -96,18 +123,30 @@ impl Reader<'_> {
     fn called(&mut self, word: &str, value: &Node) -> Option<Action> {
         if value.as_map().is_none() {
             let Some(text) = value.as_str() else {
-                self.error(Diagnostic::input(format!("`{word}` must name a module, not be {}", kind(value))).at(value.place()));
+                self.error(
+                    Diagnostic::input(format!(
+                        "`{word}` must name a module, not be {}",
+                        kind(value)
+                    ))
+                    .at(value.place()),
+                );
                 return None;
             };
             return self.parse_module_and_arguments(word, text, value.place());
         }
         let Some(module) = value.get("module") else {
-            self.error(Diagnostic::input(format!("`{word}` needs the key `module`")).at(value.place()));
+            self.error(
+                Diagnostic::input(format!("`{word}` needs the key `module`")).at(value.place()),
+            );
             return None;
         };
         let text = module.as_str().unwrap_or_default();
         let mut action = self.parse_module_and_arguments(word, text, module.place())?;
-        let own = value.as_map().unwrap_or_default().iter().filter(|(key, _)| !matches!(key.as_str(), Some("module" | "args")));
+        let own = value
+            .as_map()
+            .unwrap_or_default()
+            .iter()
+            .filter(|(key, _)| !matches!(key.as_str(), Some("module" | "args")));
         // Arguments after the module name override sibling keys, and `args` overrides both.
         let named = std::mem::take(&mut action.args);
         self.fill_pairs(&mut action, own);
@@ -120,7 +159,12 @@ impl Reader<'_> {
 
     /// Parses a string of the form `module k=v …`, the value of the keyword `word`, into a module
     /// call.
-    fn parse_module_and_arguments(&mut self, word: &str, text: &str, place: &Place) -> Option<Action> {
+    fn parse_module_and_arguments(
+        &mut self,
+        word: &str,
+        text: &str,
+        place: &Place,
+    ) -> Option<Action> {
         let first = match key_value::split(text) {
             Ok((_, words)) => words.first().map(|word| word.text),
             Err(error) => {
@@ -149,9 +193,15 @@ impl Reader<'_> {
             Data::Null => {}
             Data::Map(pairs) => self.fill_pairs(action, pairs.iter()),
             Data::Str(text) => self.fill_text(action, value, text),
-            Data::Unsafe(_) | Data::Vault(_) if takes_text(&action.module) => action.free_form = Some(value.clone()),
+            Data::Unsafe(_) | Data::Vault(_) if takes_text(&action.module) => {
+                action.free_form = Some(value.clone())
+            }
             _ => {
-                let what = format!("the arguments of `{}` must be a dictionary or text, not {}", action.module, kind(value));
+                let what = format!(
+                    "the arguments of `{}` must be a dictionary or text, not {}",
+                    action.module,
+                    kind(value)
+                );
                 let mut error = Diagnostic::input(what).at(value.place());
                 if is_command(&action.module) && value.as_list().is_some() {
                     error = error.hint("a list of words goes under `argv`");
@@ -161,18 +211,29 @@ impl Reader<'_> {
         }
     }
 
-    /// Adds dictionary entries to the arguments of a module call; `_raw_params` becomes its free-form part.
-    fn fill_pairs<'n>(&mut self, action: &mut Action, pairs: impl Iterator<Item = &'n (Node, Node)>) {
+    /// Adds dictionary entries to the arguments of a module call; `_raw_params` becomes its
+    /// free-form part.
+    fn fill_pairs<'n>(
+        &mut self,
+        action: &mut Action,
+        pairs: impl Iterator<Item = &'n (Node, Node)>,
+    ) {
         for (key, value) in pairs {
             match key.as_str() {
                 Some("_raw_params") => action.free_form = Some(value.clone()),
                 Some(name) => {
-                    decimal_mode(&action.module, name, value).into_iter().for_each(|warning| self.files.warn(warning));
+                    decimal_mode(&action.module, name, value)
+                        .into_iter()
+                        .for_each(|warning| self.files.warn(warning));
                     set(&mut action.args, name, value.clone());
                 }
-                None => {
-                    self.error(Diagnostic::input(format!("the name of an argument of `{}` must be text", action.module)).at(key.place()))
-                }
+                None => self.error(
+                    Diagnostic::input(format!(
+                        "the name of an argument of `{}` must be text",
+                        action.module
+                    ))
+                    .at(key.place()),
+                ),
             }
         }
     }
@@ -185,19 +246,30 @@ impl Reader<'_> {
             Err(error) => return self.report_unbalanced(&error, &action.module, value.place()),
         };
         let command = is_command(&action.module);
-        let dictionary = controller_actions::has(short_name(&action.module), Trait::ArgumentsAreData);
-        if is_lone_template(text) && words.len() == 1 && (dictionary || !takes_text(&action.module)) {
+        let dictionary =
+            controller_actions::has(short_name(&action.module), Trait::ArgumentsAreData);
+        if is_lone_template(text) && words.len() == 1 && (dictionary || !takes_text(&action.module))
+        {
             action.templates.push(value.clone());
             return;
         }
-        let option = |word: &key_value::Word<'_>| key_value::key_value(word.text).filter(|(key, _)| !command || is_command_option(key));
+        let option = |word: &key_value::Word<'_>| {
+            key_value::key_value(word.text).filter(|(key, _)| !command || is_command_option(key))
+        };
         let is_stray = |word: &key_value::Word<'_>| option(word).is_none() && word.text != "\\";
         // Do not report stray words before the task runs. A template may supply the remaining
         // arguments, and the task may never run.
         let mut strays = words.iter().filter(|word| !takes_text(&action.module) && is_stray(word));
-        let templated = strays.next().filter(|word| strays.next().is_none() && is_lone_template(word.text)).map(|word| word.text);
-        let is_known = known_module(&action.module) || words.iter().any(|word| is_template(word.text));
-        action.stray |= is_known && templated.is_none() && !takes_text(&action.module) && words.iter().any(is_stray);
+        let templated = strays
+            .next()
+            .filter(|word| strays.next().is_none() && is_lone_template(word.text))
+            .map(|word| word.text);
+        let is_known =
+            known_module(&action.module) || words.iter().any(|word| is_template(word.text));
+        action.stray |= is_known
+            && templated.is_none()
+            && !takes_text(&action.module)
+            && words.iter().any(is_stray);
         let mut finder = Finder::new(value.place(), text);
         for word in &words {
             let place = finder.place(word.text);
@@ -207,13 +279,20 @@ impl Reader<'_> {
                 action.templates.push(Node::new(place, Data::Str(word.text.into())));
             }
         }
-        if let Some(free) = key_value::joined(lead, &words, |word| option(word).is_some() || templated == Some(word.text)) {
-            let place = if free == text { value.place().clone() } else { Finder::new(value.place(), text).place(&free) };
+        if let Some(free) = key_value::joined(lead, &words, |word| {
+            option(word).is_some() || templated == Some(word.text)
+        }) {
+            let place = if free == text {
+                value.place().clone()
+            } else {
+                Finder::new(value.place(), text).place(&free)
+            };
             action.free_form = Some(Node::new(place, Data::Str(free.into())));
         }
     }
 
-    /// Merges a task's `args` into a module call; the arguments written under the module itself win.
+    /// Merges a task's `args` into a module call; the arguments written under the module itself
+    /// win.
     fn merge_args_keyword(&mut self, action: &mut Action, args: &Node) {
         match args.data() {
             Data::Null => {}
@@ -229,14 +308,23 @@ impl Reader<'_> {
             Data::Str(text) if is_lone_template(text) => {
                 action.templates.insert(0, args.clone());
             }
-            _ => self.error(Diagnostic::input("`args` must be a dictionary or a template that gives one").at(args.place())),
+            _ => self.error(
+                Diagnostic::input("`args` must be a dictionary or a template that gives one")
+                    .at(args.place()),
+            ),
         }
     }
 
     /// Records the error for a quote or template that is never closed in a module's arguments.
     fn report_unbalanced(&mut self, error: &Unbalanced, module: &str, place: &Place) {
-        let error = Diagnostic::input(format!("`{}` is never closed in the arguments of `{module}`", error.0)).at(place);
-        self.error(error.hint("write the arguments as a dictionary, or put text with an apostrophe into quotes"));
+        let error = Diagnostic::input(format!(
+            "`{}` is never closed in the arguments of `{module}`",
+            error.0
+        ))
+        .at(place);
+        self.error(error.hint(
+            "write the arguments as a dictionary, or put text with an apostrophe into quotes",
+        ));
     }
 }
 
@@ -246,14 +334,19 @@ impl Reader<'_> {
 /// If a quote or template is not closed, or a word is not `key=value`.
 pub fn key_values(text: &str, source: &Source) -> Result<Vars> {
     let start = Place { source: source.clone(), line: 1, column: 1, length: 0 };
-    let (_, words) = key_value::split(text)
-        .map_err(|open| Diagnostic::input(format!("`{}` is never closed", open.0)).at(&start).hint("put the text into quotes"))?;
+    let (_, words) = key_value::split(text).map_err(|open| {
+        Diagnostic::input(format!("`{}` is never closed", open.0))
+            .at(&start)
+            .hint("put the text into quotes")
+    })?;
     let mut finder = Finder::new(&start, text);
     let mut vars = Vars::new();
     for word in words {
         let place = finder.place(word.text);
         let Some((key, value)) = key_value::key_value(word.text) else {
-            return Err(Box::new(Diagnostic::input(format!("`{}` is not `name=value`", word.text)).at(&place)));
+            return Err(Box::new(
+                Diagnostic::input(format!("`{}` is not `name=value`", word.text)).at(&place),
+            ));
         };
         set(&mut vars, &key, Node::new(place, Data::Str(value.into())));
     }
@@ -262,7 +355,15 @@ pub fn key_values(text: &str, source: &Source) -> Result<Vars> {
 
 /// Returns a call of `module` without any arguments.
 fn bare_action(place: Place, module: String) -> Action {
-    Action { place, module, args: Vars::new(), free_form: None, templates: Vec::new(), local: false, stray: false }
+    Action {
+        place,
+        module,
+        args: Vars::new(),
+        free_form: None,
+        templates: Vec::new(),
+        local: false,
+        stray: false,
+    }
 }
 
 /// Returns true if a string starts with `{{` and ends with `}}`, unless one of its templates is the

@@ -20,7 +20,16 @@ pub const CONTROLLER_ACTIONS: &[&str] = &{
 const COMMANDS: &[&str] = &["command", "shell", "raw", "script", "expect"];
 
 /// The `key=value` words that are options in a command line. All other words belong to the command.
-const COMMAND_OPTIONS: &[&str] = &["creates", "removes", "chdir", "executable", "warn", "stdin", "stdin_add_newline", "strip_empty_ends"];
+const COMMAND_OPTIONS: &[&str] = &[
+    "creates",
+    "removes",
+    "chdir",
+    "executable",
+    "warn",
+    "stdin",
+    "stdin_add_newline",
+    "strip_empty_ends",
+];
 
 /// Returns a module's name without its collection: `copy` for `ansible.builtin.copy`.
 pub fn short_name(name: &str) -> &str {
@@ -32,14 +41,18 @@ pub fn short_name(name: &str) -> &str {
     // module of the same name.
     let collection = |name: &str| registry::find(name).map(|module| module.collection);
     let own = collection(short);
-    let other = own.is_some() && own != collection(name) || name.starts_with(library::REPLACED_BY_ACTION);
+    let other =
+        own.is_some() && own != collection(name) || name.starts_with(library::REPLACED_BY_ACTION);
     if other { name } else { short }
 }
 
 /// Returns the controller action with this name, which may be short or prefixed with
 /// `ansible.builtin` or `ansible.legacy`.
 pub fn controller_action(name: &str) -> Option<&'static str> {
-    let short = name.strip_prefix("ansible.builtin.").or_else(|| name.strip_prefix("ansible.legacy.")).unwrap_or(name);
+    let short = name
+        .strip_prefix("ansible.builtin.")
+        .or_else(|| name.strip_prefix("ansible.legacy."))
+        .unwrap_or(name);
     CONTROLLER_ACTIONS.iter().copied().find(|action| *action == short)
 }
 
@@ -50,7 +63,9 @@ pub fn known_module(name: &str) -> bool {
 
 /// Returns every name that [`known_module`] accepts, for messages.
 pub(in crate::playbook) fn known_names() -> impl Iterator<Item = &'static str> {
-    let modules = registry::MODULES.iter().flat_map(|module| std::iter::once(&module.name).chain(module.aliases));
+    let modules = registry::MODULES
+        .iter()
+        .flat_map(|module| std::iter::once(&module.name).chain(module.aliases));
     CONTROLLER_ACTIONS.iter().chain(modules).copied()
 }
 

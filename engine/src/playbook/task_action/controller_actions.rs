@@ -2,8 +2,8 @@
 //! traits. They are implemented in `apply/action.rs`.
 
 use Trait::{
-    ArgumentsAreData, ChangesNoHost, DeclaresNothing, GathersFacts, HasModule, ObservesOwnHostOnly, OnlyLooks, ReadsControllerFiles,
-    Repeatable, RunsOncePerPlay, TakesFreeText,
+    ArgumentsAreData, ChangesNoHost, DeclaresNothing, GathersFacts, HasModule, ObservesOwnHostOnly,
+    OnlyLooks, ReadsControllerFiles, Repeatable, RunsOncePerPlay, TakesFreeText,
 };
 
 /// The argument name for the free-form text after an action's name.
@@ -117,7 +117,13 @@ pub(crate) const ACTIONS: &[Action] = &[
         needed: &[&["that"]],
         traits: &[ChangesNoHost, OnlyLooks, DeclaresNothing, Repeatable, ObservesOwnHostOnly],
     },
-    Action { name: "async_status", doc: "Returns the status of a background task.", arguments: &[], needed: &[], traits: &[HasModule] },
+    Action {
+        name: "async_status",
+        doc: "Returns the status of a background task.",
+        arguments: &[],
+        needed: &[],
+        traits: &[HasModule],
+    },
     Action {
         name: "debug",
         doc: "Prints a message or the value of a variable.",
@@ -251,13 +257,26 @@ pub(crate) const ACTIONS: &[Action] = &[
         needed: &[],
         traits: &[],
     },
-    Action { name: "script", doc: "Runs a local script on the remote host.", arguments: &[], needed: &[], traits: &[HasModule] },
+    Action {
+        name: "script",
+        doc: "Runs a local script on the remote host.",
+        arguments: &[],
+        needed: &[],
+        traits: &[HasModule],
+    },
     Action {
         name: "set_fact",
         doc: "Sets a host variable for each argument.",
         arguments: &[],
         needed: &[],
-        traits: &[ChangesNoHost, OnlyLooks, DeclaresNothing, ObservesOwnHostOnly, TakesFreeText, ArgumentsAreData],
+        traits: &[
+            ChangesNoHost,
+            OnlyLooks,
+            DeclaresNothing,
+            ObservesOwnHostOnly,
+            TakesFreeText,
+            ArgumentsAreData,
+        ],
     },
     Action {
         name: "set_stats",

@@ -21,10 +21,14 @@ pub(in crate::playbook) struct Unbalanced(pub(in crate::playbook) &'static str);
 pub(in crate::playbook) fn split(text: &str) -> Result<(&str, Vec<Word<'_>>), Unbalanced> {
     // Ansible only counts delimiters, so it accepts some strings whose words are not well-formed
     // templates, such as a raw `{`.
-    split_with(text, word_length).or_else(|error| split_with(text, |text| counted_word_length(text).ok_or(error)))
+    split_with(text, word_length)
+        .or_else(|error| split_with(text, |text| counted_word_length(text).ok_or(error)))
 }
 
-fn split_with(text: &str, word_length: impl Fn(&str) -> Result<usize, Unbalanced>) -> Result<(&str, Vec<Word<'_>>), Unbalanced> {
+fn split_with(
+    text: &str,
+    word_length: impl Fn(&str) -> Result<usize, Unbalanced>,
+) -> Result<(&str, Vec<Word<'_>>), Unbalanced> {
     let blank = |c: char| c == ' ' || c == '\n';
     let start = text.len() - text.trim_start_matches(blank).len();
     let (mut words, mut at) = (Vec::new(), start);
@@ -70,11 +74,15 @@ fn word_length(text: &str) -> Result<usize, Unbalanced> {
 fn counted_word_length(text: &str) -> Option<usize> {
     let (mut depths, mut quote, mut start) = ([0usize; 3], None, 0);
     for piece in text.split([' ', '\n']) {
-        for (_, c) in piece.char_indices().filter(|(at, c)| matches!(c, '"' | '\'') && !piece[..*at].ends_with('\\')) {
+        for (_, c) in piece
+            .char_indices()
+            .filter(|(at, c)| matches!(c, '"' | '\'') && !piece[..*at].ends_with('\\'))
+        {
             quote = if quote == Some(c) { None } else { quote.or(Some(c)) };
         }
         for (depth, (open, close)) in depths.iter_mut().zip(DELIMITERS) {
-            *depth = (*depth + piece.matches(open).count()).saturating_sub(piece.matches(close).count());
+            *depth =
+                (*depth + piece.matches(open).count()).saturating_sub(piece.matches(close).count());
         }
         if quote.is_none() && depths == [0; 3] {
             return Some(start + piece.len());
@@ -127,7 +135,11 @@ fn template_length(text: &str, close: &'static str) -> Result<usize, Unbalanced>
 /// separator.
 pub(in crate::playbook) fn key_value(word: &str) -> Option<(String, String)> {
     let outside = |i: &usize| word[..*i].matches("{{").count() == word[..*i].matches("}}").count();
-    let at = word.match_indices('=').map(|(i, _)| i).filter(outside).find(|i| !word[..*i].ends_with('\\'))?;
+    let at = word
+        .match_indices('=')
+        .map(|(i, _)| i)
+        .filter(outside)
+        .find(|i| !word[..*i].ends_with('\\'))?;
     let key = word[..at].trim();
     if key.is_empty() {
         return None;
@@ -137,7 +149,11 @@ pub(in crate::playbook) fn key_value(word: &str) -> Option<(String, String)> {
 
 /// Rejoins the non-option words into free-form text, keeping their spacing. Returns `None` if
 /// nothing is left. `lead` is the whitespace before the first word.
-pub(in crate::playbook) fn joined(lead: &str, words: &[Word<'_>], is_option: impl Fn(&Word<'_>) -> bool) -> Option<String> {
+pub(in crate::playbook) fn joined(
+    lead: &str,
+    words: &[Word<'_>],
+    is_option: impl Fn(&Word<'_>) -> bool,
+) -> Option<String> {
     let mut text = String::new();
     let mut separator = "";
     for (i, word) in words.iter().enumerate() {
@@ -227,7 +243,12 @@ impl Finder {
         // A folded scalar has more source lines than its value, so estimate them from its length.
         let lines = text.matches('\n').count() + 1 + text.len() / 60;
         let column = (place.column as usize).saturating_sub(1);
-        Finder { scalar: place.clone(), line: place.line, column, last: place.line + u32::try_from(lines).unwrap_or(u32::MAX / 2) }
+        Finder {
+            scalar: place.clone(),
+            line: place.line,
+            column,
+            last: place.line + u32::try_from(lines).unwrap_or(u32::MAX / 2),
+        }
     }
 
     /// Returns the location of the next occurrence of `word`, or that of the scalar if escapes
@@ -265,12 +286,18 @@ mod tests {
     #[test]
     fn delimiters_that_are_no_templates_are_counted() {
         for words in [
-            ["disks=/data{% raw %}{{% endraw %}{{ 1 }}...{{ 2 + 2 }}{% raw %}}{% endraw %}", "count=4"],
+            [
+                "disks=/data{% raw %}{{% endraw %}{{ 1 }}...{{ 2 + 2 }}{% raw %}}{% endraw %}",
+                "count=4",
+            ],
             ["a={% raw %}{{'}}{% endraw %}'", "b=1"],
             ["a=}}{{", "b='x y'"],
         ] {
             let text = words.join(" ");
-            assert_eq!(split(&text).unwrap().1.iter().map(|word| word.text).collect::<Vec<_>>(), words);
+            assert_eq!(
+                split(&text).unwrap().1.iter().map(|word| word.text).collect::<Vec<_>>(),
+                words
+            );
         }
     }
 }

@@ -35,7 +35,8 @@ impl Approvals {
     pub(super) async fn decide(&self, id: u64, changes: Vec<Change>) -> bool {
         let (verdict, receiver) = oneshot::channel();
         let sender = self.senders().get(&id).cloned();
-        sender.is_some_and(|sender| sender.send(ApprovalRequest { changes, verdict }).is_ok()) && receiver.await == Ok(true)
+        sender.is_some_and(|sender| sender.send(ApprovalRequest { changes, verdict }).is_ok())
+            && receiver.await == Ok(true)
     }
 
     fn senders(&self) -> MutexGuard<'_, HashMap<u64, mpsc::UnboundedSender<ApprovalRequest>>> {

@@ -16,7 +16,11 @@ pub(crate) struct Offered(Arc<LaterPackages>, u64);
 
 impl LaterPackages {
     /// Registers a callback for the agent that runs request `id`.
-    pub(crate) fn offer(self: &Arc<Self>, id: u64, guess: impl Fn() -> Vec<String> + Send + Sync + 'static) -> Offered {
+    pub(crate) fn offer(
+        self: &Arc<Self>,
+        id: u64,
+        guess: impl Fn() -> Vec<String> + Send + Sync + 'static,
+    ) -> Offered {
         self.all().insert(id, Arc::new(guess));
         Offered(self.clone(), id)
     }

@@ -16,31 +16,44 @@ type ByTree = HashMap<String, Arc<Agent>>;
 pub(crate) struct Planners(Mutex<ByTree>);
 
 impl Planners {
-    /// Makes `agent` the one that plans for its machine, moving the overlay to it from the previous one. No other can take over while the
-    /// returned lock guard is held.
+    /// Makes `agent` the one that plans for its machine, moving the overlay to it from the previous
+    /// one. No other can take over while the returned lock guard is held.
     pub(crate) async fn hand_over(&self, agent: &Arc<Agent>) -> Result<MutexGuard<'_, ByTree>> {
         let mut planners = self.0.lock().await;
-        if let Some(before) = planners.get(&agent.tree).filter(|before| !Arc::ptr_eq(before, agent)) {
+        if let Some(before) = planners.get(&agent.tree).filter(|before| !Arc::ptr_eq(before, agent))
+        {
             match before.alive() {
                 true => agent.put_overlay(before.take_overlay().await?).await?,
                 // The previous agent's overlay was lost when it exited.
-                false => agent.send(&ToAgent::LeaveOpen { path: None, why: "what came before an error of the agent".into() }).await?,
+                false => {
+                    agent
+                        .send(&ToAgent::LeaveOpen {
+                            path: None,
+                            why: "what came before an error of the agent".into(),
+                        })
+                        .await?
+                }
             }
         }
         planners.insert(agent.tree.clone(), agent.clone());
         Ok(planners)
     }
 
-    /// Returns the live agent that holds the overlay for the machine of any of `own`, or else one for any machine but the controller.
+    /// Returns the live agent that holds the overlay for the machine of any of `own`, or else one
+    /// for any machine but the controller.
     pub(crate) async fn beside(&self, own: &[Arc<Agent>]) -> Option<Arc<Agent>> {
         let planners = self.0.lock().await;
         let mut alive = planners.values().filter(|planner| planner.alive());
-        let found = alive.clone().find(|planner| own.iter().any(|agent| agent.tree == planner.tree));
+        let found =
+            alive.clone().find(|planner| own.iter().any(|agent| agent.tree == planner.tree));
         found.or_else(|| alive.find(|planner| !planner.is_here())).cloned()
     }
 
     /// Removes agents that are about to be stopped.
     pub(crate) async fn forget(&self, gone: &[Arc<Agent>]) {
-        self.0.lock().await.retain(|_, planner| !gone.iter().any(|agent| Arc::ptr_eq(agent, planner)));
+        self.0
+            .lock()
+            .await
+            .retain(|_, planner| !gone.iter().any(|agent| Arc::ptr_eq(agent, planner)));
     }
 }

@@ -31,7 +31,8 @@ pub(super) struct Reader {
 }
 
 impl Reader {
-    /// Dispatches the agent's messages until its stdout ends, then fails or refuses all requests that still wait.
+    /// Dispatches the agent's messages until its stdout ends, then fails or refuses all requests
+    /// that still wait.
     pub(super) async fn read(self, mut stdout: impl AsyncRead + Unpin, said: Tail, ending: Ending) {
         let error = loop {
             match frame(&mut stdout).await {
@@ -59,7 +60,12 @@ impl Reader {
     fn take(&self, message: FromAgent) {
         match message {
             FromAgent::Done(mut response) => {
-                tracing::debug!(host = self.host, request = response.id, status = status_name(&response.status), "received a response");
+                tracing::debug!(
+                    host = self.host,
+                    request = response.id,
+                    status = status_name(&response.status),
+                    "received a response"
+                );
                 let run = lock(&self.waiting).runs.remove(&response.id);
                 if let Some(Running { id, reply, mut early }) = run {
                     response.id = id;
@@ -104,7 +110,10 @@ impl Reader {
                 let (frames, packages) = (self.frames.clone(), self.packages.clone());
                 tokio::spawn(async move {
                     let found = packages.find(names).await;
-                    if let Some((frames, answer)) = frames.upgrade().zip(messages::encode(&ToAgent::PackageFiles(found.to_vec())).ok()) {
+                    if let Some((frames, answer)) = frames
+                        .upgrade()
+                        .zip(messages::encode(&ToAgent::PackageFiles(found.to_vec())).ok())
+                    {
                         // If the agent has exited, it no longer needs a reply.
                         let _ = frames.send(answer).await;
                     }
@@ -117,11 +126,21 @@ impl Reader {
             }
             FromAgent::NeedBlob { hash, .. } if hash == messages::LATER_PACKAGES => {
                 // An agent runs requests in order, so the oldest is the current request.
-                let id = lock(&self.waiting).runs.iter().min_by_key(|(number, _)| **number).map(|(_, run)| run.id);
+                let id = lock(&self.waiting)
+                    .runs
+                    .iter()
+                    .min_by_key(|(number, _)| **number)
+                    .map(|(_, run)| run.id);
                 let (frames, later) = (self.frames.clone(), self.callbacks.later_packages.clone());
                 tokio::spawn(async move {
-                    let names = tokio::task::spawn_blocking(move || later.names(id)).await.unwrap_or_default();
-                    let answer = messages::encode(&ToAgent::Blob { hash, data: names.join("\n").into_bytes(), last: true });
+                    let names = tokio::task::spawn_blocking(move || later.names(id))
+                        .await
+                        .unwrap_or_default();
+                    let answer = messages::encode(&ToAgent::Blob {
+                        hash,
+                        data: names.join("\n").into_bytes(),
+                        last: true,
+                    });
                     if let Some((frames, answer)) = frames.upgrade().zip(answer.ok()) {
                         let _ = frames.send(answer).await;
                     }
@@ -134,11 +153,16 @@ impl Reader {
                 let (frames, approvals) = (self.frames.clone(), self.callbacks.approvals.clone());
                 tokio::spawn(async move {
                     let is_approved = match asking {
-                        Some((id, changes)) if !changes.is_empty() => approvals.decide(id, changes).await,
+                        Some((id, changes)) if !changes.is_empty() => {
+                            approvals.decide(id, changes).await
+                        }
                         _ => false,
                     };
                     let data = if is_approved { APPROVED.to_vec() } else { Vec::new() };
-                    if let Some((frames, answer)) = frames.upgrade().zip(messages::encode(&ToAgent::Blob { hash, data, last: true }).ok()) {
+                    if let Some((frames, answer)) = frames
+                        .upgrade()
+                        .zip(messages::encode(&ToAgent::Blob { hash, data, last: true }).ok())
+                    {
                         // If the agent has exited, it no longer needs a reply.
                         let _ = frames.send(answer).await;
                     }
@@ -147,13 +171,17 @@ impl Reader {
             // Use a separate task, because the agent may need to write more before it reads.
             FromAgent::NeedBlob { hash, most } => {
                 if let Some(frames) = self.frames.upgrade() {
-                    let (contents, compression) = (self.contents.clone(), Compression::new(self.link.clone()));
-                    tokio::task::spawn_blocking(move || send_content(&contents, hash, most, &frames, compression));
+                    let (contents, compression) =
+                        (self.contents.clone(), Compression::new(self.link.clone()));
+                    tokio::task::spawn_blocking(move || {
+                        send_content(&contents, hash, most, &frames, compression)
+                    });
                 }
             }
             FromAgent::NeedSmallBlobs(hashes) => {
                 if let Some(frames) = self.frames.upgrade() {
-                    let (contents, mut compression) = (self.contents.clone(), Compression::new(self.link.clone()));
+                    let (contents, mut compression) =
+                        (self.contents.clone(), Compression::new(self.link.clone()));
                     tokio::task::spawn_blocking(move || {
                         // The agent never requests more than fits in one message.
                         let small = messages::encode(&ToAgent::SmallBlobs(contents.small(hashes)));
@@ -177,8 +205,14 @@ fn status_name(status: &Status) -> &'static str {
     }
 }
 
-/// Waits for an agent's exit, and returns the error that explains it from its exit code and last lines of stderr.
-pub(super) async fn ended(host: &str, said: &Tail, ending: Ending, error: Option<&io::Error>) -> Diagnostic {
+/// Waits for an agent's exit, and returns the error that explains it from its exit code and last
+/// lines of stderr.
+pub(super) async fn ended(
+    host: &str,
+    said: &Tail,
+    ending: Ending,
+    error: Option<&io::Error>,
+) -> Diagnostic {
     said.end().await;
     let code = tokio::time::timeout(Duration::from_secs(2), ending).await.unwrap_or(255);
     tracing::debug!(host, code, "the agent exited");
@@ -186,8 +220,13 @@ pub(super) async fn ended(host: &str, said: &Tail, ending: Ending, error: Option
         255 | 0 => lost(host),
         137 => Diagnostic::new(Kind::Unreachable, format!("the agent on {host} was killed"))
             .hint("did the host run out of memory? `dmesg` there tells"),
-        126 | 127 => Diagnostic::new(Kind::Unreachable, format!("the agent does not start on {host}")),
-        code => Diagnostic::new(Kind::Unreachable, format!("the agent on {host} broke off with exit code {code}")),
+        126 | 127 => {
+            Diagnostic::new(Kind::Unreachable, format!("the agent does not start on {host}"))
+        }
+        code => Diagnostic::new(
+            Kind::Unreachable,
+            format!("the agent on {host} broke off with exit code {code}"),
+        ),
     };
     let told = said.last_lines().into_iter().fold(told, Diagnostic::note);
     error.map_or(told.clone(), |error| told.note(error.to_string()))

@@ -39,8 +39,13 @@ async fn pair(contents: Contents, code: i32) -> (Agent, FakeAgent) {
     (agent.unwrap(), far)
 }
 
-async fn connect_with_version(version: &str, contents: Contents, code: i32) -> (Result<Agent>, FakeAgent) {
-    let ((stdin, from), (to, stdout), (errors, stderr)) = (tokio::io::duplex(4096), tokio::io::duplex(4096), tokio::io::duplex(4096));
+async fn connect_with_version(
+    version: &str,
+    contents: Contents,
+    code: i32,
+) -> (Result<Agent>, FakeAgent) {
+    let ((stdin, from), (to, stdout), (errors, stderr)) =
+        (tokio::io::duplex(4096), tokio::io::duplex(4096), tokio::io::duplex(4096));
     let mut far = FakeAgent { from, to, errors };
     far.say(&FromAgent::Hello {
         version: version.into(),
@@ -65,7 +70,10 @@ async fn connect_with_version(version: &str, contents: Contents, code: i32) -> (
 #[tokio::test]
 async fn an_agent_of_another_version_is_refused() {
     let error = connect_with_version("9.9.9", Contents::default(), 0).await.0.err().unwrap();
-    assert_eq!(error.summary, format!("the agent on web is of version 9.9.9, not {}", messages::VERSION));
+    assert_eq!(
+        error.summary,
+        format!("the agent on web is of version 9.9.9, not {}", messages::VERSION)
+    );
 }
 
 #[tokio::test]
@@ -73,7 +81,8 @@ async fn answers_find_their_requests() {
     let (agent, mut far) = pair(Contents::default(), 0).await;
     assert_eq!(agent.user, "app");
     // Use the same ID twice, since each caller picks its own IDs.
-    let (first, second) = (agent.ask(request(7)).await.unwrap(), agent.ask(request(7)).await.unwrap());
+    let (first, second) =
+        (agent.ask(request(7)).await.unwrap(), agent.ask(request(7)).await.unwrap());
     let mut numbers = Vec::new();
     for _ in 0..2 {
         match far.hear().await {
@@ -94,11 +103,18 @@ async fn changes_that_are_told_early_come_first() {
     let (agent, mut far) = pair(Contents::default(), 0).await;
     let answer = agent.ask(request(3)).await.unwrap();
     let ToAgent::Run(request) = far.hear().await else { panic!("no request") };
-    let changes = |names: &[&str]| names.iter().map(|name| Change::new(protocol::change::Action::Create, "file", *name)).collect();
-    far.say(&FromAgent::Changes { id: request.id, after: 0, changes: changes(&["a", "wrong"]) }).await;
+    let changes = |names: &[&str]| {
+        names
+            .iter()
+            .map(|name| Change::new(protocol::change::Action::Create, "file", *name))
+            .collect()
+    };
+    far.say(&FromAgent::Changes { id: request.id, after: 0, changes: changes(&["a", "wrong"]) })
+        .await;
     far.say(&FromAgent::Changes { id: request.id, after: 1, changes: changes(&["b"]) }).await;
     far.say(&FromAgent::Done(Response { changes: changes(&["c"]), ..response(request.id) })).await;
-    let names: Vec<String> = answered(answer).await.unwrap().changes.into_iter().map(|change| change.name).collect();
+    let names: Vec<String> =
+        answered(answer).await.unwrap().changes.into_iter().map(|change| change.name).collect();
     assert_eq!(names, ["a", "b", "c"]);
 }
 
@@ -108,7 +124,13 @@ async fn small_contents_come_together() {
     let known = ["a", "b"].map(|text| contents.keep(text.into()));
     let large = contents.keep(vec![0; messages::SMALL as usize + 1]);
     let (_agent, mut far) = pair(contents, 0).await;
-    far.say(&FromAgent::NeedSmallBlobs(vec![known[0].clone(), "none".into(), large, known[1].clone()])).await;
+    far.say(&FromAgent::NeedSmallBlobs(vec![
+        known[0].clone(),
+        "none".into(),
+        large,
+        known[1].clone(),
+    ]))
+    .await;
     let ToAgent::SmallBlobs(all) = far.hear().await else { panic!("no content") };
     let all: Vec<_> = all.into_iter().map(|blob| (blob.hash, blob.data)).collect();
     assert_eq!(all, [(known[0].clone(), b"a".to_vec()), (known[1].clone(), b"b".to_vec())]);
@@ -139,11 +161,14 @@ async fn content_goes_in_pieces() {
 
 #[tokio::test]
 async fn a_lost_connection_is_told_to_all_who_wait() {
-    for (code, summary) in
-        [(255, "connection to web lost"), (137, "the agent on web was killed"), (101, "the agent on web broke off with exit code 101")]
-    {
+    for (code, summary) in [
+        (255, "connection to web lost"),
+        (137, "the agent on web was killed"),
+        (101, "the agent on web broke off with exit code 101"),
+    ] {
         let (agent, mut far) = pair(Contents::default(), code).await;
-        let (one, two) = (agent.ask(request(1)).await.unwrap(), agent.ask(request(2)).await.unwrap());
+        let (one, two) =
+            (agent.ask(request(1)).await.unwrap(), agent.ask(request(2)).await.unwrap());
         far.errors.write_all(b"last words\n").await.unwrap();
         drop(far);
         for waiting in [one, two] {

@@ -9,7 +9,9 @@ impl Agent {
     /// Returns the resources in the ledger that would be left undeclared if the run ended now.
     pub(crate) async fn undeclared(&self, host: &str, run: Run) -> Result<Undeclared> {
         match self.question(&ToAgent::FindUndeclared(run)).await? {
-            FromAgent::Undeclared(Undeclared { damaged: Some(why), .. }) => Err(unreadable_ledger(host, &why)),
+            FromAgent::Undeclared(Undeclared { damaged: Some(why), .. }) => {
+                Err(unreadable_ledger(host, &why))
+            }
             FromAgent::Undeclared(undeclared) => Ok(undeclared),
             _ => Err(gone()),
         }

@@ -42,7 +42,8 @@ pub(crate) struct Started {
     pub(crate) full: Option<Arc<Executable>>,
 }
 
-/// Starts the agent over a transport, as the login user or another. `claim` is the lock for a run that changes hosts.
+/// Starts the agent over a transport, as the login user or another. `claim` is the lock for a run
+/// that changes hosts.
 pub(crate) async fn start(
     host: &str,
     transport: &Transport,
@@ -55,7 +56,13 @@ pub(crate) async fn start(
         let channel = Channel::local(&program.file, &program.path, &arguments(claim.as_deref()))
             .map_err(|e| crate::transport::cannot_start(&program.path.to_string_lossy(), &e))?;
         let Channel { stdin, stdout, stderr, ending } = channel;
-        return Ok(Started { stdin, stdout, said: agent_log::follow(host, stderr), ending, full: None });
+        return Ok(Started {
+            stdin,
+            stdout,
+            said: agent_log::follow(host, stderr),
+            ending,
+            full: None,
+        });
     }
     if let (Transport::Socket(path), None) = (transport, user) {
         return Ok(connect_to_socket(host, path).await?);
@@ -65,7 +72,12 @@ pub(crate) async fn start(
 
 /// Installs the agent where every user on the host can run it. `root` specifies how to become root,
 /// unless the login user is root.
-pub(crate) async fn share(host: &str, transport: &Transport, program: &Program, root: Option<&Become>) -> Result<(), StartError> {
+pub(crate) async fn share(
+    host: &str,
+    transport: &Transport,
+    program: &Program,
+    root: Option<&Become>,
+) -> Result<(), StartError> {
     // The agent has no work to do and exits as soon as it is dropped.
     start_from(Place::Shared, host, transport, program, root, None).await.map(drop)
 }
@@ -81,17 +93,46 @@ async fn start_from(
     user: Option<&Become>,
     claim: Option<String>,
 ) -> Result<Started, StartError> {
-    let all = if matches!(transport, Transport::Ssh(_) | Transport::Bus(_)) { Form::ALL.to_vec() } else { Vec::new() };
+    let all = if matches!(transport, Transport::Ssh(_) | Transport::Bus(_)) {
+        Form::ALL.to_vec()
+    } else {
+        Vec::new()
+    };
     let (mut forms, mut terminal, mut foreign) = (all.clone(), false, false);
     loop {
-        let boot = script(&program.agents().await?, &forms, claim.as_deref(), place, program.place_on(host).as_deref());
+        let boot = script(
+            &program.agents().await?,
+            &forms,
+            claim.as_deref(),
+            place,
+            program.place_on(host).as_deref(),
+        );
         let escalation = user.map(|user| Escalation::new(host, user)).transpose()?;
-        let escalation = escalation.map(|escalation| if terminal { escalation.with_terminal() } else { escalation });
-        let line = escalation.as_ref().map_or_else(|| boot.clone(), |escalation| escalation.wrap_known(&boot, MARK));
+        let escalation = escalation
+            .map(|escalation| if terminal { escalation.with_terminal() } else { escalation });
+        let line = escalation
+            .as_ref()
+            .map_or_else(|| boot.clone(), |escalation| escalation.wrap_known(&boot, MARK));
         let line = format!("echo; echo \"{MARK}{BEGUN}\"; {line}");
-        let wants_terminal = |error: &Diagnostic| escalation.as_ref().is_some_and(|escalation| escalation.wants_terminal(error));
-        tracing::debug!(host, become_user = user.map(|user| user.user.as_str()), ?place, terminal, "starting the agent");
-        match receive(host, transport.start(host, &line).await?, program, escalation.clone(), transport.silence()).await {
+        let wants_terminal = |error: &Diagnostic| {
+            escalation.as_ref().is_some_and(|escalation| escalation.wants_terminal(error))
+        };
+        tracing::debug!(
+            host,
+            become_user = user.map(|user| user.user.as_str()),
+            ?place,
+            terminal,
+            "starting the agent"
+        );
+        match receive(
+            host,
+            transport.start(host, &line).await?,
+            program,
+            escalation.clone(),
+            transport.silence(),
+        )
+        .await
+        {
             Err(error) if wants_terminal(&error) => terminal = true,
             // Retry once with the agent that was found for this platform.
             Ok(Received::Foreign(uname)) if !foreign => {
@@ -132,7 +173,10 @@ impl Received {
                 Ok(None)
             }
             Received::Broken(_, error) | Received::NoDirectory(error) => Err(error),
-            Received::Foreign(uname) => Err(Box::new(Diagnostic::new(Kind::Unreachable, format!("no agent fits the machine `{uname}`")))),
+            Received::Foreign(uname) => Err(Box::new(Diagnostic::new(
+                Kind::Unreachable,
+                format!("no agent fits the machine `{uname}`"),
+            ))),
         }
     }
 }
@@ -140,12 +184,25 @@ impl Received {
 /// Connects to an agent that listens on a Unix socket.
 async fn connect_to_socket(host: &str, path: &Path) -> Result<Started> {
     let stream = UnixStream::connect(path).await.map_err(|e| {
-        let error = Diagnostic::new(Kind::Unreachable, format!("no agent answers for {host} at {}", path.display()));
-        Box::new(error.note(e.to_string()).hint("a systemd socket with `Accept=yes` starts `engine agent` there"))
+        let error = Diagnostic::new(
+            Kind::Unreachable,
+            format!("no agent answers for {host} at {}", path.display()),
+        );
+        Box::new(
+            error
+                .note(e.to_string())
+                .hint("a systemd socket with `Accept=yes` starts `engine agent` there"),
+        )
     })?;
     let (stdout, stdin) = stream.into_split();
     let said = Tail::follow(tokio::io::empty(), TAIL);
-    Ok(Started { stdin: Box::new(stdin), stdout: Box::new(BufReader::new(stdout)), said, ending: Box::pin(async { 0 }), full: None })
+    Ok(Started {
+        stdin: Box::new(stdin),
+        stdout: Box::new(BufReader::new(stdout)),
+        said,
+        ending: Box::pin(async { 0 }),
+        full: None,
+    })
 }
 
 /// Drives the bootstrap script until it has executed the agent. `silence` completes if the host
@@ -159,14 +216,24 @@ async fn receive(
 ) -> Result<Received> {
     let Channel { mut stdin, stdout, stderr, ending } = channel;
     let (stdout, said) = (BufReader::new(stdout), agent_log::follow(host, stderr));
-    let mut start = Start { host, stdout, said, noise: Vec::new(), escalation, ending: Some(ending), begun: false };
+    let mut start = Start {
+        host,
+        stdout,
+        said,
+        noise: Vec::new(),
+        escalation,
+        ending: Some(ending),
+        begun: false,
+    };
     let first = tokio::select! {
         first = start.answer(&mut stdin) => first?,
         () = silence => return Err(Box::new(lost(host).note("it answers no more"))),
     };
     let (mut answer, mut sent) = (first, None);
     let agents = program.agents().await?;
-    let agent_for = |machine: &str| agents.iter().map(|(agent, _)| agent).find(|agent| agent.machine.name == machine);
+    let agent_for = |machine: &str| {
+        agents.iter().map(|(agent, _)| agent).find(|agent| agent.machine.name == machine)
+    };
     if let ["need", form, machine, part] = answer.split(' ').collect::<Vec<_>>()[..]
         && let Some(agent) = agent_for(machine)
     {
@@ -195,7 +262,13 @@ async fn receive(
     };
     let full = agent_for(machine).cloned();
     let ending = start.ending.take().unwrap_or_else(|| Box::pin(async { 255 }));
-    Ok(Received::Started(Started { stdin, stdout: Box::new(start.stdout), said: start.said, ending, full }))
+    Ok(Received::Started(Started {
+        stdin,
+        stdout: Box::new(start.stdout),
+        said: start.said,
+        ending,
+        full,
+    }))
 }
 
 /// A bootstrap script that is running on a host.
@@ -214,7 +287,11 @@ impl Start<'_> {
     /// Uploads the agent and returns the script's next message. The script requests each chunk;
     /// otherwise sshd would buffer the data not yet decompressed, and copy that buffer for every
     /// packet.
-    async fn send(&mut self, stdin: &mut (impl AsyncWrite + Unpin), bytes: &[u8]) -> Result<String> {
+    async fn send(
+        &mut self,
+        stdin: &mut (impl AsyncWrite + Unpin),
+        bytes: &[u8],
+    ) -> Result<String> {
         for piece in bytes.chunks(PIECE).chain([&[][..]]) {
             write_chunk(stdin, piece).await;
             let answer = self.answer(stdin).await?;
@@ -227,8 +304,16 @@ impl Start<'_> {
 
     /// Returns the error for a login shell that never started running the script.
     fn not_begun(&mut self) -> Diagnostic {
-        let error = Diagnostic::new(Kind::Unreachable, format!("the login shell on {} does not get to run commands", self.host));
-        let error = self.said.last_lines().into_iter().chain(self.noise.drain(..)).fold(error, Diagnostic::note);
+        let error = Diagnostic::new(
+            Kind::Unreachable,
+            format!("the login shell on {} does not get to run commands", self.host),
+        );
+        let error = self
+            .said
+            .last_lines()
+            .into_iter()
+            .chain(self.noise.drain(..))
+            .fold(error, Diagnostic::note);
         error.note(format!("waited for {} seconds", LOGIN_SHELL_TIMEOUT.as_secs())).hint(
             "something in ~/.bashrc, ~/.profile, ~/.ssh/rc or another startup file of the user waits for an answer or does not end: \
              let it do so only at a terminal",
@@ -246,7 +331,8 @@ impl Start<'_> {
         }
     }
 
-    /// Reads the script's next marked line, answering password prompts; `None` at the end of its output. Fails on a timeout.
+    /// Reads the script's next marked line, answering password prompts; `None` at the end of its
+    /// output. Fails on a timeout.
     async fn next(&mut self, stdin: &mut (impl AsyncWrite + Unpin)) -> Result<Option<String>> {
         let said = self.said.clone();
         let patience = if self.begun { START_TIMEOUT } else { LOGIN_SHELL_TIMEOUT };
@@ -264,16 +350,25 @@ impl Start<'_> {
         if !self.begun {
             return Err(Box::new(self.not_begun()));
         }
-        let error =
-            Diagnostic::new(Kind::Unreachable, format!("{} did not start the agent within {} seconds", self.host, START_TIMEOUT.as_secs()));
+        let error = Diagnostic::new(
+            Kind::Unreachable,
+            format!(
+                "{} did not start the agent within {} seconds",
+                self.host,
+                START_TIMEOUT.as_secs()
+            ),
+        );
         Err(Box::new(said.last_lines().into_iter().fold(error, Diagnostic::note)))
     }
 
-    /// Returns the error that explains why the script ended without a message, from its exit code and stderr.
+    /// Returns the error that explains why the script ended without a message, from its exit code
+    /// and stderr.
     async fn silence(&mut self) -> Diagnostic {
         self.said.end().await;
         let code = match self.ending.take() {
-            Some(ending) => tokio::time::timeout(Duration::from_secs(2), ending).await.unwrap_or(255),
+            Some(ending) => {
+                tokio::time::timeout(Duration::from_secs(2), ending).await.unwrap_or(255)
+            }
             None => 255,
         };
         let text = self.said.text();
@@ -307,7 +402,10 @@ async fn write_chunk(stdin: &mut (impl AsyncWrite + Unpin), piece: &[u8]) {
 
 /// Returns the next line that starts with `MARK`, without that prefix; `None` at end of input.
 /// Collects up to five other lines in `noise`.
-async fn marked(from: &mut BufReader<impl AsyncRead + Unpin>, noise: &mut Vec<String>) -> Option<String> {
+async fn marked(
+    from: &mut BufReader<impl AsyncRead + Unpin>,
+    noise: &mut Vec<String>,
+) -> Option<String> {
     loop {
         let mut line = Vec::new();
         // Limit the line length, so that a host cannot exhaust the controller's memory.
@@ -318,7 +416,9 @@ async fn marked(from: &mut BufReader<impl AsyncRead + Unpin>, noise: &mut Vec<St
         let line = String::from_utf8_lossy(&line);
         match line.strip_prefix(MARK) {
             Some(rest) => return Some(rest.trim().to_owned()),
-            None if noise.len() < 5 && !line.trim().is_empty() => noise.push(line.trim().to_owned()),
+            None if noise.len() < 5 && !line.trim().is_empty() => {
+                noise.push(line.trim().to_owned())
+            }
             None => {}
         }
     }

@@ -1,4 +1,5 @@
-//! Caches the SHA-256 of agent files between runs. Hashing them would add a tenth or more to a short run.
+//! Caches the SHA-256 of agent files between runs. Hashing them would add a tenth or more to a
+//! short run.
 
 use crate::remote::transfer::contents::hex;
 use language::files::{trust, user_cache_dir, write};
@@ -20,18 +21,34 @@ fn hash_and_size_with(path: &Path, cache: Option<&Path>) -> io::Result<(String, 
     let mut file = File::open(path)?;
     let metadata = file.metadata()?;
     // Any write changes the ctime, which programs cannot set back.
-    let stamp = format!("{} {} {} {}.{} ", metadata.dev(), metadata.ino(), metadata.len(), metadata.ctime(), metadata.ctime_nsec());
-    let entry = cache.filter(|_| metadata.len() >= MIN_CACHED_BYTES).zip(path.file_name()).map(|(cache, name)| cache.join(name));
-    let cached = entry.as_ref().filter(|entry| trust::doubt(entry).is_none()).and_then(|entry| fs::read_to_string(entry).ok());
-    let is_sha256 = |hash: &&str| hash.len() == 64 && hash.bytes().all(|digit| digit.is_ascii_hexdigit());
-    if let Some(hash) = cached.as_ref().and_then(|line| line.strip_prefix(&stamp)).filter(is_sha256) {
+    let stamp = format!(
+        "{} {} {} {}.{} ",
+        metadata.dev(),
+        metadata.ino(),
+        metadata.len(),
+        metadata.ctime(),
+        metadata.ctime_nsec()
+    );
+    let entry = cache
+        .filter(|_| metadata.len() >= MIN_CACHED_BYTES)
+        .zip(path.file_name())
+        .map(|(cache, name)| cache.join(name));
+    let cached = entry
+        .as_ref()
+        .filter(|entry| trust::doubt(entry).is_none())
+        .and_then(|entry| fs::read_to_string(entry).ok());
+    let is_sha256 =
+        |hash: &&str| hash.len() == 64 && hash.bytes().all(|digit| digit.is_ascii_hexdigit());
+    if let Some(hash) = cached.as_ref().and_then(|line| line.strip_prefix(&stamp)).filter(is_sha256)
+    {
         return Ok((hash.to_owned(), metadata.len()));
     }
     let mut hasher = Sha256::new();
     let size = io::copy(&mut file, &mut hasher)?;
     let hash = hex(&hasher.finalize());
     if let Some((cache, entry)) = cache.zip(entry)
-        && let Err(error) = fs::create_dir_all(cache).and_then(|()| write::private(&entry, (stamp + &hash).as_bytes()))
+        && let Err(error) = fs::create_dir_all(cache)
+            .and_then(|()| write::private(&entry, (stamp + &hash).as_bytes()))
     {
         tracing::debug!(%error, "cannot cache the digest of {}", path.display());
     }

@@ -92,11 +92,23 @@ impl Executable {
     }
 
     fn new(source: Source, machine: &'static Machine) -> Executable {
-        Executable { machine, source, core: None, identity: OnceCell::new(), packed: Default::default() }
+        Executable {
+            machine,
+            source,
+            core: None,
+            identity: OnceCell::new(),
+            packed: Default::default(),
+        }
     }
 
-    /// Returns the full agent at `path`, with the core agent named `core_name` in the same directory if `is_current` accepts that.
-    pub(crate) fn in_folder(path: &Path, core_name: &str, machine: &'static Machine, is_current: impl Fn(&Path) -> bool) -> Executable {
+    /// Returns the full agent at `path`, with the core agent named `core_name` in the same
+    /// directory if `is_current` accepts that.
+    pub(crate) fn in_folder(
+        path: &Path,
+        core_name: &str,
+        machine: &'static Machine,
+        is_current: impl Fn(&Path) -> bool,
+    ) -> Executable {
         let core = path.with_file_name(core_name);
         let core = is_current(&core).then(|| Box::new(Executable::at(&core, &core, machine)));
         Executable { core, ..Executable::at(path, path, machine) }
@@ -118,8 +130,12 @@ impl Executable {
 
     /// Returns all agents that are embedded in this program.
     pub(crate) fn carried() -> Vec<Executable> {
-        let machine = |carried: &Carried| MACHINES.iter().find(|machine| machine.name == carried.machine);
-        EMBEDDED_AGENTS.iter().filter_map(|carried| Some(Executable::inside(carried, machine(carried)?))).collect()
+        let machine =
+            |carried: &Carried| MACHINES.iter().find(|machine| machine.name == carried.machine);
+        EMBEDDED_AGENTS
+            .iter()
+            .filter_map(|carried| Some(Executable::inside(carried, machine(carried)?)))
+            .collect()
     }
 
     /// The agent's hash and size.
@@ -137,10 +153,13 @@ impl Executable {
     /// Returns the hash and size of this agent, without those of its core agent.
     async fn identity_alone(&self) -> Result<Identity> {
         match &self.source {
-            Source::Embedded(carried) => Ok(Identity { hash: carried.hash.to_owned(), size: carried.size, core: None }),
+            Source::Embedded(carried) => {
+                Ok(Identity { hash: carried.hash.to_owned(), size: carried.size, core: None })
+            }
             Source::File { file, .. } => {
                 let file = file.clone();
-                let (hash, size) = self.blocking(move || digest_cache::hash_and_size(&file)).await?;
+                let (hash, size) =
+                    self.blocking(move || digest_cache::hash_and_size(&file)).await?;
                 Ok(Identity { hash, size, core: None })
             }
         }
@@ -152,27 +171,45 @@ impl Executable {
         form != Form::Xz || matches!(self.source, Source::Embedded(_))
     }
 
-    /// Returns the agent's bytes in this compression, compressing them on first use and caching the result.
+    /// Returns the agent's bytes in this compression, compressing them on first use and caching the
+    /// result.
     pub(crate) async fn packed(&self, form: Form) -> Result<&[u8]> {
         let cached = &self.packed[form as usize];
         let packed = match (&self.source, form) {
             (Source::Embedded(carried), Form::Zstd) => return Ok(carried.zstd),
             (Source::Embedded(carried), Form::Xz) => return Ok(carried.xz),
             (&Source::Embedded(Carried { zstd, .. }), _) => {
-                cached.get_or_try_init(|| self.blocking(move || compress(zstd::stream::read::Decoder::new(zstd)?, form))).await
+                cached
+                    .get_or_try_init(|| {
+                        self.blocking(move || {
+                            compress(zstd::stream::read::Decoder::new(zstd)?, form)
+                        })
+                    })
+                    .await
             }
             (Source::File { file, .. }, _) => {
                 let file = file.clone();
-                cached.get_or_try_init(|| self.blocking(move || compress(File::open(file)?, form))).await
+                cached
+                    .get_or_try_init(|| self.blocking(move || compress(File::open(file)?, form)))
+                    .await
             }
         };
         packed.map(Vec::as_slice)
     }
 
     /// Runs `read` on a thread that may block, and names this agent in its error.
-    async fn blocking<T: Send + 'static>(&self, read: impl FnOnce() -> io::Result<T> + Send + 'static) -> Result<T> {
-        let done = tokio::task::spawn_blocking(read).await.unwrap_or_else(|e| Err(io::Error::other(e)));
-        done.map_err(|e| Box::new(Diagnostic::new(Kind::System, format!("cannot read `{}`", self.path().display())).note(e.to_string())))
+    async fn blocking<T: Send + 'static>(
+        &self,
+        read: impl FnOnce() -> io::Result<T> + Send + 'static,
+    ) -> Result<T> {
+        let done =
+            tokio::task::spawn_blocking(read).await.unwrap_or_else(|e| Err(io::Error::other(e)));
+        done.map_err(|e| {
+            Box::new(
+                Diagnostic::new(Kind::System, format!("cannot read `{}`", self.path().display()))
+                    .note(e.to_string()),
+            )
+        })
     }
 }
 
@@ -185,7 +222,8 @@ fn compress(mut agent: impl Read, form: Form) -> io::Result<Vec<u8>> {
             packed.len()
         }
         Form::Xz => XzEncoder::new(agent, 0).read_to_end(&mut packed)?,
-        Form::Gzip => flate2::read::GzEncoder::new(agent, flate2::Compression::fast()).read_to_end(&mut packed)?,
+        Form::Gzip => flate2::read::GzEncoder::new(agent, flate2::Compression::fast())
+            .read_to_end(&mut packed)?,
         Form::Raw => agent.read_to_end(&mut packed)?,
     };
     Ok(packed)
@@ -211,16 +249,25 @@ mod tests {
             xz: compress(&b"two"[..], Form::Xz).unwrap().leak(),
             core: None,
         };
-        let samples = [Executable::inside(&embedded, Machine::own()), Executable::at(&path, &path, Machine::own())];
-        let cores = Executable::carried().into_iter().filter_map(|agent| agent.core.map(|core| *core));
+        let samples = [
+            Executable::inside(&embedded, Machine::own()),
+            Executable::at(&path, &path, Machine::own()),
+        ];
+        let cores =
+            Executable::carried().into_iter().filter_map(|agent| agent.core.map(|core| *core));
         for agent in Executable::carried().into_iter().chain(cores).chain(samples) {
             let bytes = agent.packed(Form::Raw).await.unwrap();
             let identity = agent.identity().await.unwrap();
-            assert_eq!((identity.size, &identity.hash), (bytes.len() as u64, &hex(&Sha256::digest(bytes))));
+            assert_eq!(
+                (identity.size, &identity.hash),
+                (bytes.len() as u64, &hex(&Sha256::digest(bytes)))
+            );
             for form in Form::ALL.into_iter().filter(|form| agent.comes_as(*form)) {
                 let (packed, mut unpacked) = (agent.packed(form).await.unwrap(), Vec::new());
                 let read = match form {
-                    Form::Zstd => zstd::stream::copy_decode(packed, &mut unpacked).map(|()| unpacked.len()),
+                    Form::Zstd => {
+                        zstd::stream::copy_decode(packed, &mut unpacked).map(|()| unpacked.len())
+                    }
                     Form::Xz => XzDecoder::new(packed).read_to_end(&mut unpacked),
                     Form::Gzip => flate2::read::GzDecoder::new(packed).read_to_end(&mut unpacked),
                     Form::Raw => continue,

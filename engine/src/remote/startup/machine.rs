@@ -19,7 +19,12 @@ pub(crate) struct Machine {
     pub(crate) compiler: &'static str,
 }
 
-const fn linux(name: &'static str, processors: &'static [&'static str], target: &'static str, compiler: &'static str) -> Machine {
+const fn linux(
+    name: &'static str,
+    processors: &'static [&'static str],
+    target: &'static str,
+    compiler: &'static str,
+) -> Machine {
     Machine { name, system: "Linux", processors, target, compiler }
 }
 
@@ -38,7 +43,11 @@ static OTHER: Machine = Machine {
     name: ARCH,
     system: if cfg!(target_os = "macos") { "Darwin" } else { "Linux" },
     // macOS reports `arm64`.
-    processors: if cfg!(all(target_os = "macos", target_arch = "aarch64")) { &["arm64"] } else { &[ARCH] },
+    processors: if cfg!(all(target_os = "macos", target_arch = "aarch64")) {
+        &["arm64"]
+    } else {
+        &[ARCH]
+    },
     target: "",
     compiler: "",
 };
@@ -54,7 +63,8 @@ impl Machine {
         MACHINES.iter().find(|machine| OS == "linux" && machine.name == name).unwrap_or(&OTHER)
     }
 
-    /// Returns the machine that the output of `uname -sm` names, or `None` if no agent is published for it.
+    /// Returns the machine that the output of `uname -sm` names, or `None` if no agent is published
+    /// for it.
     pub(crate) fn of(uname: &str) -> Option<&'static Machine> {
         MACHINES.iter().find(|machine| machine.names().any(|name| name == uname))
     }
@@ -72,7 +82,8 @@ mod tests {
     #[test]
     fn this_machine_is_known_by_its_name() {
         let uname = rustix::system::uname();
-        let name = format!("{} {}", uname.sysname().to_string_lossy(), uname.machine().to_string_lossy());
+        let name =
+            format!("{} {}", uname.sysname().to_string_lossy(), uname.machine().to_string_lossy());
         assert!(Machine::own().names().any(|own| own == name), "{name}");
         assert_eq!(Machine::of("Linux armv8l").map(|machine| machine.name), Some("armv7"));
         assert_eq!(Machine::of("Darwin arm64"), None);

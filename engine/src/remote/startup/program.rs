@@ -34,25 +34,34 @@ impl Program {
     /// The running program.
     pub(crate) fn own() -> Program {
         let path = std::env::current_exe().unwrap_or_else(|_| PathBuf::from("engine"));
-        let file = if cfg!(target_os = "linux") { PathBuf::from("/proc/self/exe") } else { path.clone() };
-        let named = std::env::var_os(AGENTS_DIR_VARIABLE).filter(|folder| !folder.is_empty()).map(PathBuf::from);
-        let folders: Vec<PathBuf> = named.into_iter().chain(path.parent().map(Path::to_owned)).collect();
+        let file =
+            if cfg!(target_os = "linux") { PathBuf::from("/proc/self/exe") } else { path.clone() };
+        let named = std::env::var_os(AGENTS_DIR_VARIABLE)
+            .filter(|folder| !folder.is_empty())
+            .map(PathBuf::from);
+        let folders: Vec<PathBuf> =
+            named.into_iter().chain(path.parent().map(Path::to_owned)).collect();
         let agents = Executable::carried().into_iter().map(Arc::new).collect();
         Program { path, file, agents: Mutex::new(agents), folders, places: Mutex::default() }
     }
 
-    /// Locks the list of agents. On first use, adds the agent for this machine's architecture unless one is embedded.
+    /// Locks the list of agents. On first use, adds the agent for this machine's architecture
+    /// unless one is embedded.
     fn loaded(&self) -> MutexGuard<'_, Vec<Arc<Executable>>> {
         let mut agents = self.agents.lock().unwrap_or_else(PoisonError::into_inner);
         if !agents.iter().any(|agent| agent.machine == Machine::own()) {
             let agent = Program::uncarried(&self.path, &self.file, &self.folders);
-            tracing::debug!("hosts with this machine's architecture receive {}", agent.path().display());
+            tracing::debug!(
+                "hosts with this machine's architecture receive {}",
+                agent.path().display()
+            );
             agents.insert(0, Arc::new(agent));
         }
         agents
     }
 
-    /// Chooses the agent for this machine's architecture if none is embedded. In order of preference:
+    /// Chooses the agent for this machine's architecture if none is embedded. In order of
+    /// preference:
     ///
     /// 1. `engine-agent-ARCH` in one of `folders`, unless it is older than the program;
     /// 2. `engine-agent` beside the program, if it was built from the same sources;
@@ -62,7 +71,9 @@ impl Program {
         let changed = |path: &Path| path.metadata().and_then(|data| data.modified()).ok();
         let name = format!("engine-agent-{}", own.name);
         let is_current = |agent: &Path| changed(agent).is_some_and(|at| Some(at) >= changed(file));
-        if let Some(agent) = folders.iter().map(|folder| folder.join(&name)).find(|agent| is_current(agent)) {
+        if let Some(agent) =
+            folders.iter().map(|folder| folder.join(&name)).find(|agent| is_current(agent))
+        {
             return Executable::in_folder(&agent, &core_name(own), own, is_current);
         }
         let beside = path.with_file_name("engine-agent");
@@ -90,10 +101,19 @@ impl Program {
     /// home is unusable. The path becomes part of a shell command, so it is ignored unless it
     /// starts with `/`, `~/` or `$HOME/` and has no other special characters.
     pub(crate) fn place(&self, host: &str, folder: &str) {
-        let folder = folder.strip_prefix("~/").map_or_else(|| folder.to_owned(), |inner| format!("$HOME/{inner}"));
-        let plain = |path: &str| path.chars().all(|sign| sign.is_alphanumeric() || "/._-+@%,: ".contains(sign));
-        if folder.strip_prefix("$HOME").unwrap_or(&folder).starts_with('/') && plain(folder.strip_prefix("$HOME").unwrap_or(&folder)) {
-            self.places.lock().unwrap_or_else(PoisonError::into_inner).insert(host.to_owned(), folder);
+        let folder = folder
+            .strip_prefix("~/")
+            .map_or_else(|| folder.to_owned(), |inner| format!("$HOME/{inner}"));
+        let plain = |path: &str| {
+            path.chars().all(|sign| sign.is_alphanumeric() || "/._-+@%,: ".contains(sign))
+        };
+        if folder.strip_prefix("$HOME").unwrap_or(&folder).starts_with('/')
+            && plain(folder.strip_prefix("$HOME").unwrap_or(&folder))
+        {
+            self.places
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .insert(host.to_owned(), folder);
         }
     }
 
@@ -117,24 +137,43 @@ impl Program {
     /// as unreachable if there is none.
     pub(crate) fn find(&self, host: &str, uname: &str) -> Result<()> {
         let Some(machine) = Machine::of(uname) else {
-            let error = Diagnostic::new(Kind::Unreachable, format!("{host} is a `{uname}` machine, for which there is no agent"));
+            let error = Diagnostic::new(
+                Kind::Unreachable,
+                format!("{host} is a `{uname}` machine, for which there is no agent"),
+            );
             return Err(Box::new(error.hint("only `raw` works there")));
         };
         let name = format!("engine-agent-{}", machine.name);
-        let found = self.folders.iter().map(|folder| folder.join(&name)).find(|path| path.is_file());
-        let Some(path) = found else { return Err(Box::new(self.missing_agent_error(host, uname, machine, &name))) };
+        let found =
+            self.folders.iter().map(|folder| folder.join(&name)).find(|path| path.is_file());
+        let Some(path) = found else {
+            return Err(Box::new(self.missing_agent_error(host, uname, machine, &name)));
+        };
         let mut agents = self.loaded();
         // Another host may have loaded it concurrently.
         if !agents.iter().any(|agent| agent.machine == machine) {
-            agents.push(Arc::new(Executable::in_folder(&path, &core_name(machine), machine, Path::is_file)));
+            agents.push(Arc::new(Executable::in_folder(
+                &path,
+                &core_name(machine),
+                machine,
+                Path::is_file,
+            )));
         }
         Ok(())
     }
 
-    /// Returns the error for an agent that is neither embedded nor found, with the command that builds it.
-    fn missing_agent_error(&self, host: &str, uname: &str, machine: &Machine, name: &str) -> Diagnostic {
+    /// Returns the error for an agent that is neither embedded nor found, with the command that
+    /// builds it.
+    fn missing_agent_error(
+        &self,
+        host: &str,
+        uname: &str,
+        machine: &Machine,
+        name: &str,
+    ) -> Diagnostic {
         let Machine { target, compiler, .. } = machine;
-        let folder = self.folders.first().map_or_else(|| ".".into(), |folder| folder.display().to_string());
+        let folder =
+            self.folders.first().map_or_else(|| ".".into(), |folder| folder.display().to_string());
         let linker = format!("CARGO_TARGET_{}_LINKER", target.to_uppercase().replace('-', "_"));
         Diagnostic::new(Kind::Unreachable, format!("{host} is a `{uname}` machine, and this program has no agent for it"))
             .note(format!("published programs carry it; this one looked for {name} in {}", self.places()))
@@ -147,7 +186,8 @@ impl Program {
 
     /// Lists the directories that are searched for agents, for an error message.
     fn places(&self) -> String {
-        let places: Vec<String> = self.folders.iter().map(|folder| folder.display().to_string()).collect();
+        let places: Vec<String> =
+            self.folders.iter().map(|folder| folder.display().to_string()).collect();
         places.join(" and ")
     }
 }
@@ -156,13 +196,17 @@ fn core_name(machine: &Machine) -> String {
     format!("engine-core-agent-{}", machine.name)
 }
 
-/// Returns true if `agent` was built from the same sources as this program. A file that another user could have planted is not run.
+/// Returns true if `agent` was built from the same sources as this program. A file that another
+/// user could have planted is not run.
 fn is_same_build(agent: &Path) -> bool {
     let owner = |path: &Path| path.metadata().map(|metadata| metadata.uid()).ok();
     // The program's owner is trusted, since that user could replace the program itself.
-    let is_trusted = owner(agent) == owner(Path::new("/proc/self/exe")) || language::files::trust::doubt(agent).is_none();
+    let is_trusted = owner(agent) == owner(Path::new("/proc/self/exe"))
+        || language::files::trust::doubt(agent).is_none();
     let build_id = || Command::new(agent).arg("--build-id").stdin(Stdio::null()).output();
-    agent.is_absolute() && is_trusted && build_id().is_ok_and(|output| output.stdout.trim_ascii() == AGENT_BUILD_ID.as_bytes())
+    agent.is_absolute()
+        && is_trusted
+        && build_id().is_ok_and(|output| output.stdout.trim_ascii() == AGENT_BUILD_ID.as_bytes())
 }
 
 #[cfg(test)]
@@ -172,9 +216,12 @@ mod tests {
     #[test]
     fn folders_are_no_commands() {
         let program = Program::at(Path::new("/engine"));
-        for (given, kept) in
-            [("/opt/tmp", Some("/opt/tmp")), ("~/.ansible/tmp", Some("$HOME/.ansible/tmp")), ("/a$(b)", None), ("tmp", None)]
-        {
+        for (given, kept) in [
+            ("/opt/tmp", Some("/opt/tmp")),
+            ("~/.ansible/tmp", Some("$HOME/.ansible/tmp")),
+            ("/a$(b)", None),
+            ("tmp", None),
+        ] {
             program.place(given, given);
             assert_eq!(program.place_on(given).as_deref(), kept);
         }
@@ -183,8 +230,12 @@ mod tests {
     #[test]
     fn an_agent_at_hand_goes_in_place_of_the_program_unless_it_is_older() {
         let dir = tempfile::tempdir().unwrap();
-        let (program, agent) = (dir.path().join("engine"), dir.path().join(format!("engine-agent-{}", Machine::own().name)));
-        let sent = || Program::uncarried(&program, &program, &[dir.path().to_owned()]).path().to_owned();
+        let (program, agent) = (
+            dir.path().join("engine"),
+            dir.path().join(format!("engine-agent-{}", Machine::own().name)),
+        );
+        let sent =
+            || Program::uncarried(&program, &program, &[dir.path().to_owned()]).path().to_owned();
         std::fs::write(&program, "own").unwrap();
         assert_eq!(sent(), program);
         std::fs::write(&agent, "agent").unwrap();
@@ -197,11 +248,21 @@ mod tests {
     #[test]
     fn the_agent_beside_the_program_is_sent_only_if_it_is_of_the_same_build() {
         let dir = tempfile::tempdir().unwrap();
-        let [program, agent, core] = ["engine", "engine-agent", "engine-core-agent"].map(|name| dir.path().join(name));
-        // A child process writes the script: a descriptor that another test's fork inherits would make it "text file busy".
+        let [program, agent, core] =
+            ["engine", "engine-agent", "engine-core-agent"].map(|name| dir.path().join(name));
+        // A child process writes the script: a descriptor that another test's fork inherits would
+        // make it "text file busy".
         let install = |path: &Path, build_id: &str| {
             let write = "printf '#!/bin/sh\\necho %s\\n' \"$1\" >\"$0\" && chmod 755 \"$0\"";
-            assert!(Command::new("sh").args(["-c", write]).arg(path).arg(build_id).status().unwrap().success());
+            assert!(
+                Command::new("sh")
+                    .args(["-c", write])
+                    .arg(path)
+                    .arg(build_id)
+                    .status()
+                    .unwrap()
+                    .success()
+            );
         };
         let sent = || {
             let chosen = Program::uncarried(&program, &program, &[]);
@@ -222,9 +283,16 @@ mod tests {
         let program = Program::at(&dir.path().join("engine"));
         std::fs::write(&program.path, "own").unwrap();
         let error = program.find("pi", "Linux armv7l").unwrap_err();
-        assert_eq!(error.summary, "pi is a `Linux armv7l` machine, and this program has no agent for it");
+        assert_eq!(
+            error.summary,
+            "pi is a `Linux armv7l` machine, and this program has no agent for it"
+        );
         let hint = error.hints.join("");
-        assert!(hint.contains("rustup target add armv7-unknown-linux-gnueabihf && ") && !hint.contains('\n'), "{hint}");
+        assert!(
+            hint.contains("rustup target add armv7-unknown-linux-gnueabihf && ")
+                && !hint.contains('\n'),
+            "{hint}"
+        );
         let place = dir.path().join("engine-agent-armv7");
         assert!(hint.ends_with(&format!("{}`", place.display())), "{hint}");
         std::fs::write(&place, "other").unwrap();
@@ -232,8 +300,11 @@ mod tests {
             program.find("pi", "Linux armv7l").unwrap();
         }
         let known = program.agents().await.unwrap();
-        let sizes: Vec<_> = known.iter().map(|(agent, identity)| (agent.machine.name, identity.size)).collect();
+        let sizes: Vec<_> =
+            known.iter().map(|(agent, identity)| (agent.machine.name, identity.size)).collect();
         assert_eq!(sizes, [(Machine::own().name, 3), ("armv7", 5)]);
-        assert!(program.find("vax", "NetBSD vax").unwrap_err().summary.contains("there is no agent"));
+        assert!(
+            program.find("vax", "NetBSD vax").unwrap_err().summary.contains("there is no agent")
+        );
     }
 }

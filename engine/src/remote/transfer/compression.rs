@@ -46,7 +46,8 @@ impl Link {
         Link { here, sending: Pace::default(), compressing: Pace::default() }
     }
 
-    /// Records that sending `bytes` took this long, to estimate the link's speed. Small writes are ignored.
+    /// Records that sending `bytes` took this long, to estimate the link's speed. Small writes are
+    /// ignored.
     pub(in crate::remote) fn sent(&self, bytes: usize, took: Duration) {
         if bytes >= MIN_MEASURED_BYTES {
             self.sending.note(bytes, took);
@@ -79,7 +80,8 @@ impl Compression {
         if self.left_alone == 0 && self.link.is_slow() { PIECE } else { MIN_MEASURED_BYTES }
     }
 
-    /// Returns the frame to send: compressed if the link is slow and recent frames shrank, else unchanged.
+    /// Returns the frame to send: compressed if the link is slow and recent frames shrank, else
+    /// unchanged.
     pub(in crate::remote) fn frame(&mut self, frame: Vec<u8>) -> Vec<u8> {
         if self.left_alone > 0 {
             self.left_alone -= 1;
@@ -118,13 +120,18 @@ mod tests {
         assert_eq!(sent(), size, "what little takes says nothing");
         link.sent(PIECE, Duration::from_secs(60));
         assert!(sent() < size / 10);
-        assert_eq!(Compression::new(Arc::new(Link::new(true))).frame(frame()).len(), size, "it stays here");
+        assert_eq!(
+            Compression::new(Arc::new(Link::new(true))).frame(frame()).len(),
+            size,
+            "it stays here"
+        );
     }
 
     #[test]
     fn what_does_not_shrink_is_left_alone_for_a_while() {
         let mut compression = Compression::new(Arc::new(Link::new(false)));
-        let noise = (0..PIECE as u64 / 8).flat_map(|n| n.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_pow(3).to_le_bytes());
+        let noise = (0..PIECE as u64 / 8)
+            .flat_map(|n| n.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_pow(3).to_le_bytes());
         compression.frame(noise.collect());
         let size = frame().len();
         let first = (0..=CHUNKS_TO_SKIP).position(|_| compression.frame(frame()).len() < size);

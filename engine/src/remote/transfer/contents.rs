@@ -62,9 +62,13 @@ impl Contents {
             // Most files are small, and allocating a large buffer would take longer than reading
             // them.
             let room = |file: &File| {
-                file.metadata().map_or(HASH_BUFFER_BYTES, |found| (found.len() as usize + 1).clamp(1 << 10, HASH_BUFFER_BYTES))
+                file.metadata().map_or(HASH_BUFFER_BYTES, |found| {
+                    (found.len() as usize + 1).clamp(1 << 10, HASH_BUFFER_BYTES)
+                })
             };
-            let named = File::open(path).and_then(|file| io::copy(&mut io::BufReader::with_capacity(room(&file), file), &mut naming));
+            let named = File::open(path).and_then(|file| {
+                io::copy(&mut io::BufReader::with_capacity(room(&file), file), &mut naming)
+            });
             named.map_err(|e| language::files::unreadable(path, &e))?;
             Ok(naming.name())
         })?;
@@ -87,24 +91,33 @@ impl Contents {
     pub fn bytes(&self, hash: &str) -> Result<Vec<u8>> {
         let mut bytes = Vec::new();
         let (_, mut reader) = self.reader(hash).map_err(|why| Box::new(Diagnostic::input(why)))?;
-        reader
-            .read_to_end(&mut bytes)
-            .map_err(|e| Box::new(Diagnostic::new(Kind::Input, "cannot read content again").note(e.to_string())))?;
+        reader.read_to_end(&mut bytes).map_err(|e| {
+            Box::new(Diagnostic::new(Kind::Input, "cannot read content again").note(e.to_string()))
+        })?;
         if digest::content(&bytes) != hash {
-            return Err(Box::new(Diagnostic::input("a file has changed while it was used").note(format!("its digest was {hash}"))));
+            return Err(Box::new(
+                Diagnostic::input("a file has changed while it was used")
+                    .note(format!("its digest was {hash}")),
+            ));
         }
         Ok(bytes)
     }
     /// Returns the size of the content under a hash and a reader for it. A file may have changed
     /// since, which the agent detects by its hash.
     pub(crate) fn reader(&self, hash: &str) -> Result<(u64, Box<dyn io::Read + Send>), String> {
-        let kept = self.lock().get(hash).cloned().ok_or_else(|| format!("no content is kept under {hash}"))?;
+        let kept = self
+            .lock()
+            .get(hash)
+            .cloned()
+            .ok_or_else(|| format!("no content is kept under {hash}"))?;
         match kept {
             Kept::Memory(bytes) => Ok((bytes.len() as u64, Box::new(Memory { bytes, read: 0 }))),
-            Kept::File(path) => match File::open(&path).and_then(|file| Ok((file.metadata()?.len(), file))) {
-                Ok((size, file)) => Ok((size, Box::new(file))),
-                Err(e) => Err(format!("cannot read `{}`: {e}", path.display())),
-            },
+            Kept::File(path) => {
+                match File::open(&path).and_then(|file| Ok((file.metadata()?.len(), file))) {
+                    Ok((size, file)) => Ok((size, Box::new(file))),
+                    Err(e) => Err(format!("cannot read `{}`: {e}", path.display())),
+                }
+            }
         }
     }
     /// Reads the contents under these hashes for one batch. Omits those that are unreadable or
@@ -168,9 +181,14 @@ mod tests {
         assert!(contents.keep_file(&dir.path().join("none")).is_err());
         let other = dir.path().join("other");
         std::fs::copy(&path, &other).unwrap();
-        let (hash, same) = (contents.keep_file(&path).unwrap(), contents.keep_file(&other).unwrap());
+        let (hash, same) =
+            (contents.keep_file(&path).unwrap(), contents.keep_file(&other).unwrap());
         std::fs::remove_file(&path).unwrap();
-        assert_eq!((same, contents.bytes(&hash).unwrap()), (hash, b"two".to_vec()), "the same content elsewhere");
+        assert_eq!(
+            (same, contents.bytes(&hash).unwrap()),
+            (hash, b"two".to_vec()),
+            "the same content elsewhere"
+        );
     }
 
     #[test]

@@ -20,15 +20,23 @@ impl<T> Default for SharedOnce<T> {
 }
 
 impl<T: Clone + Send + Sync + 'static> SharedOnce<T> {
-    /// Returns the cached value if `alive` accepts it. Otherwise waits for the creation in progress, or starts one with `make`.
-    pub(crate) async fn obtain<F>(&self, alive: impl Fn(&T) -> bool, make: impl FnOnce() -> F) -> Result<T>
+    /// Returns the cached value if `alive` accepts it. Otherwise waits for the creation in
+    /// progress, or starts one with `make`.
+    pub(crate) async fn obtain<F>(
+        &self,
+        alive: impl Fn(&T) -> bool,
+        make: impl FnOnce() -> F,
+    ) -> Result<T>
     where
         F: Future<Output = Result<T>> + Send + 'static,
     {
         let making = {
             let mut slot = self.lock();
             match &*slot {
-                Some(making) if let Some(Ok(made)) = making.peek().filter(|made| made.as_ref().is_ok_and(&alive)) => {
+                Some(making)
+                    if let Some(Ok(made)) =
+                        making.peek().filter(|made| made.as_ref().is_ok_and(&alive)) =>
+                {
                     return Ok(made.clone());
                 }
                 Some(making) if making.peek().is_none() => making.clone(),
@@ -37,7 +45,12 @@ impl<T: Clone + Send + Sync + 'static> SharedOnce<T> {
                     // still waiting.
                     let task = tokio::spawn(make());
                     let made = task.map(|ended| {
-                        ended.unwrap_or_else(|e| Err(Box::new(Diagnostic::new(Kind::System, "connecting broke off").note(e.to_string()))))
+                        ended.unwrap_or_else(|e| {
+                            Err(Box::new(
+                                Diagnostic::new(Kind::System, "connecting broke off")
+                                    .note(e.to_string()),
+                            ))
+                        })
                     });
                     slot.insert(made.boxed().shared()).clone()
                 }

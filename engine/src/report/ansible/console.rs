@@ -21,7 +21,10 @@ impl Console {
     /// The log cannot be opened for writing.
     pub fn logging(path: &Path) -> std::io::Result<Console> {
         let log = language::files::write::log(path)?;
-        let user = ["USER", "LOGNAME"].iter().find_map(|name| std::env::var(name).ok()).unwrap_or_default();
+        let user = ["USER", "LOGNAME"]
+            .iter()
+            .find_map(|name| std::env::var(name).ok())
+            .unwrap_or_default();
         Ok(Console { log: Some(Mutex::new(log)), user })
     }
 
@@ -37,15 +40,21 @@ impl Console {
         self.note(level, text);
     }
 
-    /// Appends `text` to the log file, if there is one, in Ansible's log format and without colours.
+    /// Appends `text` to the log file, if there is one, in Ansible's log format and without
+    /// colours.
     fn note(&self, level: &str, text: &str) {
         let text = text.trim_matches('\n');
         let Some(log) = self.log.as_ref().filter(|_| !text.is_empty()) else { return };
         let now = language::template::local_time("%Y-%m-%d %H:%M:%S,%f");
         let to_milliseconds = &now[..now.len().saturating_sub(3)];
         // Keep printing even if the log cannot be written, as on a full disk.
-        let _ =
-            writeln!(lock(log), "{to_milliseconds} p={} u={} n=ansible {level}| {}", std::process::id(), self.user, strip_colours(text));
+        let _ = writeln!(
+            lock(log),
+            "{to_milliseconds} p={} u={} n=ansible {level}| {}",
+            std::process::id(),
+            self.user,
+            strip_colours(text)
+        );
     }
 }
 

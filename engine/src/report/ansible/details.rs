@@ -7,8 +7,16 @@ use protocol::value::{Map, Value};
 use serde::Serialize;
 
 /// Fields omitted for `debug`, which prints only its message or variable.
-const FIELDS_OMITTED_FOR_DEBUG: [&str; 8] =
-    ["changed", "failed", "skipped", "skip_reason", "ansible_loop_var", "ansible_facts", "failed_when_result", "warnings"];
+const FIELDS_OMITTED_FOR_DEBUG: [&str; 8] = [
+    "changed",
+    "failed",
+    "skipped",
+    "skip_reason",
+    "ansible_loop_var",
+    "ansible_facts",
+    "failed_when_result",
+    "warnings",
+];
 /// Fields that are always omitted; some are printed elsewhere.
 const OMITTED_FIELDS: [&str; 4] = ["failed", "results", "exception", "skipped"];
 
@@ -30,7 +38,11 @@ impl ResultLayout {
     /// Creates a layout with `indentation` spaces per level that folds YAML lines at `yaml_width`,
     /// if set.
     pub fn new(indentation: usize, yaml_width: Option<usize>) -> ResultLayout {
-        ResultLayout { indentation, yaml_width: yaml_width.unwrap_or(usize::MAX), diff_context: crate::plan::unified_diff::CONTEXT }
+        ResultLayout {
+            indentation,
+            yaml_width: yaml_width.unwrap_or(usize::MAX),
+            diff_context: crate::plan::unified_diff::CONTEXT,
+        }
     }
 
     /// Sets the number of unchanged lines around each change in a diff.
@@ -39,19 +51,28 @@ impl ResultLayout {
     }
 }
 
-/// Formats the result as ` => …` for the end of a status line: for failures, `debug`, `assert`, and everything with `-v`. Otherwise returns
-/// an empty string.
-pub(super) fn details(style: &Style, layout: ResultLayout, task: &TaskName, result: &TaskResult) -> String {
+/// Formats the result as ` => …` for the end of a status line: for failures, `debug`, `assert`, and
+/// everything with `-v`. Otherwise returns an empty string.
+pub(super) fn details(
+    style: &Style,
+    layout: ResultLayout,
+    task: &TaskName,
+    result: &TaskResult,
+) -> String {
     let module = short_name(&task.module);
     let failed = matches!(result.status, Status::Failed | Status::Unreachable);
     let debug = module == "debug";
     // These modules print their results even without `-v`.
-    let open = (debug || module == "assert" && !result.quiet) && result.status != Status::Skipped && !result.hidden;
+    let open = (debug || module == "assert" && !result.quiet)
+        && result.status != Status::Skipped
+        && !result.hidden;
     if !failed && !open && style.verbosity == 0 {
         return String::new();
     }
     let mut map = result.value.as_map().cloned().unwrap_or_default();
-    if let Some(message) = result.message.as_ref().filter(|_| failed && !result.hidden && !map.contains_key("msg")) {
+    if let Some(message) =
+        result.message.as_ref().filter(|_| failed && !result.hidden && !map.contains_key("msg"))
+    {
         map.insert("msg".into(), message.as_str().into());
     }
     if matches!(module, "include_tasks" | "include_role" | "include") {
@@ -79,7 +100,11 @@ impl Style {
     fn result(&self, layout: ResultLayout, mut map: Map, spread: bool) -> String {
         if !self.yaml {
             let json = Value::from(map).to_json();
-            let text = if spread || self.pretty == Some(true) { indented(&sorted(&json), layout.indentation) } else { one_line(&json) };
+            let text = if spread || self.pretty == Some(true) {
+                indented(&sorted(&json), layout.indentation)
+            } else {
+                one_line(&json)
+            };
             return crate::report::legible::json(&text).into_owned();
         }
         let readable = self.pretty != Some(false);
@@ -91,9 +116,16 @@ impl Style {
                 }
             }
         }
-        let text = language::template::to_folded_yaml(&map.into(), layout.indentation, layout.yaml_width, readable);
+        let text = language::template::to_folded_yaml(
+            &map.into(),
+            layout.indentation,
+            layout.yaml_width,
+            readable,
+        );
         let before = " ".repeat(layout.indentation);
-        text.lines().map(|line| if line.is_empty() { "\n".to_owned() } else { format!("\n{before}{line}") }).collect()
+        text.lines()
+            .map(|line| if line.is_empty() { "\n".to_owned() } else { format!("\n{before}{line}") })
+            .collect()
     }
 }
 
@@ -133,10 +165,15 @@ pub(in crate::report) fn one_line(json: &serde_json::Value) -> String {
         J::Object(map) => {
             let mut entries: Vec<_> = map.iter().collect();
             entries.sort_by_key(|(k, _)| k.as_str());
-            let entries: Vec<String> = entries.iter().map(|(k, v)| format!("{}: {}", J::from(k.as_str()), one_line(v))).collect();
+            let entries: Vec<String> = entries
+                .iter()
+                .map(|(k, v)| format!("{}: {}", J::from(k.as_str()), one_line(v)))
+                .collect();
             format!("{{{}}}", entries.join(", "))
         }
-        J::Array(items) => format!("[{}]", items.iter().map(one_line).collect::<Vec<_>>().join(", ")),
+        J::Array(items) => {
+            format!("[{}]", items.iter().map(one_line).collect::<Vec<_>>().join(", "))
+        }
         other => other.to_string(),
     }
 }
@@ -173,34 +210,56 @@ mod tests {
 
     #[test]
     fn some_actions_tell_all() {
-        let holds = result(Status::Ok, Value::map([("msg", Value::str("it holds")), ("changed", false.into())]));
+        let holds = result(
+            Status::Ok,
+            Value::map([("msg", Value::str("it holds")), ("changed", false.into())]),
+        );
         let plain = Style::default();
         assert_eq!(
             render_details(&plain, "ansible.builtin.assert", &holds),
             " => {\n    \"changed\": false,\n    \"msg\": \"it holds\"\n}"
         );
-        assert_eq!(render_details(&plain, "assert", &TaskResult { quiet: true, ..holds.clone() }), "");
+        assert_eq!(
+            render_details(&plain, "assert", &TaskResult { quiet: true, ..holds.clone() }),
+            ""
+        );
         assert_eq!(render_details(&plain, "command", &holds), "");
         assert_eq!(render_details(&plain, "debug", &holds), " => {\n    \"msg\": \"it holds\"\n}");
-        let variable = result(Status::Ok, Value::map([("item", Value::Int(1)), ("changed", false.into())]));
+        let variable =
+            result(Status::Ok, Value::map([("item", Value::Int(1)), ("changed", false.into())]));
         assert_eq!(render_details(&plain, "debug", &variable), " => {\n    \"item\": 1\n}");
     }
 
     #[test]
     fn results_in_yaml() {
-        let ran = result(Status::Failed, Value::map([("stdout", "a\nb".into()), ("stdout_lines", Value::list([])), ("rc", 1.into())]));
+        let ran = result(
+            Status::Failed,
+            Value::map([
+                ("stdout", "a\nb".into()),
+                ("stdout_lines", Value::list([])),
+                ("rc", 1.into()),
+            ]),
+        );
         let yaml = Style { yaml: true, ..Style::default() };
         assert_eq!(
             render_details(&yaml, "command", &ran),
             " => \n    rc: 1\n    stdout: |-\n        a\n        b\n    stdout_lines: <omitted>"
         );
         let exact = Style { pretty: Some(false), ..yaml };
-        assert_eq!(render_details(&exact, "command", &ran), " => \n    rc: 1\n    stdout: 'a\n\n        b'\n    stdout_lines: []");
+        assert_eq!(
+            render_details(&exact, "command", &ran),
+            " => \n    rc: 1\n    stdout: 'a\n\n        b'\n    stdout_lines: []"
+        );
     }
 
     #[test]
     fn results_are_laid_out_as_wanted() {
-        let map = || Map::from_iter([("a".into(), Value::list([Value::map([("b", Value::str("word ".repeat(20).trim_end()))])]))]);
+        let map = || {
+            Map::from_iter([(
+                "a".into(),
+                Value::list([Value::map([("b", Value::str("word ".repeat(20).trim_end()))])]),
+            )])
+        };
         let yaml = Style { yaml: true, ..Style::default() };
         let two = yaml.result(ResultLayout::new(2, Some(60)), map(), true);
         let words = |count: usize| "word ".repeat(count).trim_end().to_owned();

@@ -9,15 +9,29 @@ use crate::report::plan::text::paint_line;
 use protocol::value::Value;
 
 /// Returns a result's rendered diffs, each followed by an empty line.
-pub(in crate::report) fn of_result(result: &TaskResult, paint: Paint, context_lines: usize) -> Vec<String> {
+pub(in crate::report) fn of_result(
+    result: &TaskResult,
+    paint: Paint,
+    context_lines: usize,
+) -> Vec<String> {
     let Some(diff) = result.value.get("diff") else { return Vec::new() };
     let one = || std::slice::from_ref(diff);
-    diff.as_list().unwrap_or_else(one).iter().filter_map(|entry| shown(entry, paint, context_lines)).collect()
+    diff.as_list()
+        .unwrap_or_else(one)
+        .iter()
+        .filter_map(|entry| shown(entry, paint, context_lines))
+        .collect()
 }
 
-/// Renders one `diff` entry in colour: its `prepared` text, else a unified diff. Returns `None` if `before` equals `after`.
+/// Renders one `diff` entry in colour: its `prepared` text, else a unified diff. Returns `None` if
+/// `before` equals `after`.
 fn shown(entry: &Value, paint: Paint, context_lines: usize) -> Option<String> {
-    let painted = |text: &str| lines(text).split_terminator('\n').map(|line| paint_line(line, paint) + "\n").collect::<String>();
+    let painted = |text: &str| {
+        lines(text)
+            .split_terminator('\n')
+            .map(|line| paint_line(line, paint) + "\n")
+            .collect::<String>()
+    };
     if let Some(prepared) = entry.get("prepared").and_then(Value::as_str) {
         return Some(painted(prepared));
     }
@@ -30,7 +44,11 @@ fn shown(entry: &Value, paint: Paint, context_lines: usize) -> Option<String> {
     if before == after {
         return None;
     }
-    let head = |word: &str| match entry.get(&format!("{word}_header")).and_then(Value::as_str).filter(|header| !header.is_empty()) {
+    let head = |word: &str| match entry
+        .get(&format!("{word}_header"))
+        .and_then(Value::as_str)
+        .filter(|header| !header.is_empty())
+    {
         Some(header) => format!("{word}: {header}"),
         None => word.to_owned(),
     };
@@ -48,15 +66,25 @@ mod tests {
 
     #[test]
     fn texts_and_states() {
-        let shown = |entry: Value| crate::report::ansible::diff::shown(&entry, Paint { colour: false }, 3);
-        let text = Value::map([("before", "a\nb\n"), ("after", "a\nc\n"), ("after_header", "/x")].map(|(k, v)| (k, Value::str(v))));
-        assert_eq!(shown(text).unwrap(), "--- before\n+++ after: /x\n@@ -1,2 +1,2 @@\n a\n-b\n+c\n");
+        let shown =
+            |entry: Value| crate::report::ansible::diff::shown(&entry, Paint { colour: false }, 3);
+        let text = Value::map(
+            [("before", "a\nb\n"), ("after", "a\nc\n"), ("after_header", "/x")]
+                .map(|(k, v)| (k, Value::str(v))),
+        );
+        assert_eq!(
+            shown(text).unwrap(),
+            "--- before\n+++ after: /x\n@@ -1,2 +1,2 @@\n a\n-b\n+c\n"
+        );
         let state = |state: &str| Value::map([("state", Value::str(state))]);
         let changed = Value::map([("before", state("file")), ("after", state("absent"))]);
         assert_eq!(
             shown(changed).unwrap(),
             "--- before\n+++ after\n@@ -1,3 +1,3 @@\n {\n-    \"state\": \"file\"\n+    \"state\": \"absent\"\n }\n"
         );
-        assert_eq!(shown(Value::map([("before", Value::str("a")), ("after", Value::str("a"))])), None);
+        assert_eq!(
+            shown(Value::map([("before", Value::str("a")), ("after", Value::str("a"))])),
+            None
+        );
     }
 }

@@ -17,9 +17,18 @@ impl IncludedFiles {
     /// Records the files that a result included.
     pub(super) fn add(&mut self, task: &TaskName, host: &str, result: &TaskResult) {
         for file in result.value.get("include").and_then(Value::as_list).unwrap_or_default() {
-            let item = file.get("item").filter(|i| !matches!(i, Value::Null)).map(|i| format!(" => (item={})", line(&i.to_string())));
-            let name = file.get("file").map(|file| line(&file.to_string()).into_owned()).unwrap_or_default();
-            self.0.entry((task.id, name, item.unwrap_or_default())).or_default().push(host.to_string());
+            let item = file
+                .get("item")
+                .filter(|i| !matches!(i, Value::Null))
+                .map(|i| format!(" => (item={})", line(&i.to_string())));
+            let name = file
+                .get("file")
+                .map(|file| line(&file.to_string()).into_owned())
+                .unwrap_or_default();
+            self.0
+                .entry((task.id, name, item.unwrap_or_default()))
+                .or_default()
+                .push(host.to_string());
         }
     }
 
@@ -35,5 +44,6 @@ impl IncludedFiles {
 
 /// Returns true if a result lists included files.
 pub(super) fn includes(task: &TaskName, result: &TaskResult) -> bool {
-    matches!(short_name(&task.module), "include_tasks" | "include_role" | "include") && result.status == Status::Ok
+    matches!(short_name(&task.module), "include_tasks" | "include_role" | "include")
+        && result.status == Status::Ok
 }

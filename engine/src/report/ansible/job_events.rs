@@ -56,7 +56,8 @@ pub(super) fn now() -> String {
 }
 
 impl JobEvents {
-    /// Starts job events for this playbook if ansible-runner started the program, else returns `None`.
+    /// Starts job events for this playbook if ansible-runner started the program, else returns
+    /// `None`.
     pub fn wanted(playbook: &str) -> Option<JobEvents> {
         JobEvents::heard_by(playbook, JobEvents::runner().into_iter().collect())
     }
@@ -66,22 +67,30 @@ impl JobEvents {
         JobFiles::wanted().map(|files| Box::new(files) as Box<dyn Listener>)
     }
 
-    /// Starts job events for this playbook and emits `playbook_on_start`. Returns `None` without listeners, or if `/dev/urandom` is
-    /// unreadable.
+    /// Starts job events for this playbook and emits `playbook_on_start`. Returns `None` without
+    /// listeners, or if `/dev/urandom` is unreadable.
     pub fn heard_by(playbook: &str, listeners: Vec<Box<dyn Listener>>) -> Option<JobEvents> {
         if listeners.is_empty() {
             return None;
         }
         let mut state = State::default();
-        std::fs::File::open("/dev/urandom").and_then(|mut file| std::io::Read::read_exact(&mut file, &mut state.seed)).ok()?;
-        let events = JobEvents { listeners, playbook: playbook.to_owned(), state: Mutex::new(state), turn: Mutex::default() };
+        std::fs::File::open("/dev/urandom")
+            .and_then(|mut file| std::io::Read::read_exact(&mut file, &mut state.seed))
+            .ok()?;
+        let events = JobEvents {
+            listeners,
+            playbook: playbook.to_owned(),
+            state: Mutex::new(state),
+            turn: Mutex::default(),
+        };
         let name = events.name();
         lock(&events.state).playbook.clone_from(&name);
         events.tell("playbook_on_start", json!({"uuid": name}), || {});
         Some(events)
     }
 
-    /// Stores the host pattern of each play, keyed by play name, for the `play_pattern` field of events.
+    /// Stores the host pattern of each play, keyed by play name, for the `play_pattern` field of
+    /// events.
     pub(super) fn know_patterns(&self, patterns: HashMap<String, String>) {
         lock(&self.state).patterns = patterns;
     }
@@ -90,7 +99,10 @@ impl JobEvents {
     fn name(&self) -> String {
         let mut state = lock(&self.state);
         state.names += 1;
-        let digest = Sha256::new().chain_update(state.seed).chain_update(state.names.to_le_bytes()).finalize();
+        let digest = Sha256::new()
+            .chain_update(state.seed)
+            .chain_update(state.names.to_le_bytes())
+            .finalize();
         let mut bytes: [u8; 16] = std::array::from_fn(|at| digest[at]);
         bytes[6] = bytes[6] & 0x0f | 0x40;
         bytes[8] = bytes[8] & 0x3f | 0x80;
@@ -98,13 +110,16 @@ impl JobEvents {
         format!("{}-{}-{}-{}-{}", &hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..])
     }
 
-    /// Emits an event to all listeners, adding the playbook's and play's fields and a UUID. `say` prints the event's output and runs at
-    /// most once.
+    /// Emits an event to all listeners, adding the playbook's and play's fields and a UUID. `say`
+    /// prints the event's output and runs at most once.
     fn tell(&self, event: &str, data: Json, say: impl FnOnce()) {
         let Json::Object(own) = data else { return };
-        let uuid = own.get("uuid").and_then(Json::as_str).map_or_else(|| self.name(), str::to_owned);
-        let mut data =
-            Map::from_iter([("playbook".to_owned(), json!(self.playbook)), ("playbook_uuid".into(), json!(lock(&self.state).playbook))]);
+        let uuid =
+            own.get("uuid").and_then(Json::as_str).map_or_else(|| self.name(), str::to_owned);
+        let mut data = Map::from_iter([
+            ("playbook".to_owned(), json!(self.playbook)),
+            ("playbook_uuid".into(), json!(lock(&self.state).playbook)),
+        ]);
         if event != "playbook_on_stats" {
             data.extend(lock(&self.state).play.clone());
         }
@@ -119,7 +134,8 @@ impl JobEvents {
         around(&self.listeners, &JobEvent { name: event.to_owned(), data }, &mut once);
     }
 
-    /// Returns the event fields that describe a task (name, UUID, action, arguments, path, role), assigning its UUID on first use.
+    /// Returns the event fields that describe a task (name, UUID, action, arguments, path, role),
+    /// assigning its UUID on first use.
     fn task_fields(&self, task: &TaskName) -> Map<String, Json> {
         let known = lock(&self.state).tasks.get(&task.id).cloned();
         let uuid = known.unwrap_or_else(|| {
@@ -127,9 +143,13 @@ impl JobEvents {
             lock(&self.state).tasks.insert(task.id, uuid.clone());
             uuid
         });
-        let (role, own) = task.name.split_once(" : ").map_or((None, task.name.as_str()), |(role, own)| (Some(role), own));
+        let (role, own) = task
+            .name
+            .split_once(" : ")
+            .map_or((None, task.name.as_str()), |(role, own)| (Some(role), own));
         let place = task.at.as_ref().map(|at| {
-            let path = std::path::absolute(at.source.path()).unwrap_or_else(|_| at.source.path().to_path_buf());
+            let path = std::path::absolute(at.source.path())
+                .unwrap_or_else(|_| at.source.path().to_path_buf());
             format!("{}:{}", path.display(), at.line)
         });
         let mut data = Map::from_iter([
@@ -161,7 +181,8 @@ impl JobEvents {
         self.tell("playbook_on_include", json!({"included_file": file}), say);
     }
 
-    /// Resets the per-play state and emits `playbook_on_play_start`, also for a play that matches no hosts.
+    /// Resets the per-play state and emits `playbook_on_play_start`, also for a play that matches
+    /// no hosts.
     fn begin_play(&self, play: &str, say: impl FnOnce()) {
         let uuid = self.name();
         // An unnamed play uses its host pattern as its name.
@@ -170,15 +191,28 @@ impl JobEvents {
             let mut state = lock(&self.state);
             state.tasks.clear();
             state.begun.clear();
-            let play = [("play", json!(play)), ("play_uuid", json!(uuid)), ("play_pattern", json!(pattern))];
+            let play = [
+                ("play", json!(play)),
+                ("play_uuid", json!(uuid)),
+                ("play_pattern", json!(pattern)),
+            ];
             state.play = play.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
         }
-        self.tell("playbook_on_play_start", json!({"uuid": uuid, "name": play, "pattern": pattern}), say);
+        self.tell(
+            "playbook_on_play_start",
+            json!({"uuid": uuid, "name": play, "pattern": pattern}),
+            say,
+        );
     }
 
-    /// Translates an event of the run into job events and emits them around `say`, which prints its output. `head` prints the heading of
-    /// its task, if that is still to come.
-    pub(in crate::report) fn around(&self, event: &Event, head: impl FnOnce(&TaskName), say: impl FnOnce()) {
+    /// Translates an event of the run into job events and emits them around `say`, which prints its
+    /// output. `head` prints the heading of its task, if that is still to come.
+    pub(in crate::report) fn around(
+        &self,
+        event: &Event,
+        head: impl FnOnce(&TaskName),
+        say: impl FnOnce(),
+    ) {
         let _turn = lock(&self.turn);
         match event {
             Event::PlayStarted { play, .. } => self.begin_play(play, say),
@@ -193,9 +227,17 @@ impl JobEvents {
             }
             Event::ItemDone { task, host, result } => {
                 head(task);
-                self.emit_host_event(&format!("runner_item_on_{}", ending(result)), task, host, result_fields(result), say);
+                self.emit_host_event(
+                    &format!("runner_item_on_{}", ending(result)),
+                    task,
+                    host,
+                    result_fields(result),
+                    say,
+                );
             }
-            Event::Retry { task, host, .. } => self.emit_host_event("runner_retry", task, host, Map::new(), say),
+            Event::Retry { task, host, .. } => {
+                self.emit_host_event("runner_retry", task, host, Map::new(), say)
+            }
             Event::TaskDone { task, host, result } if short_name(&task.module) != "meta" => {
                 head(task);
                 if result.status == Status::Failed
@@ -221,20 +263,33 @@ impl JobEvents {
                 if result.status == Status::Failed {
                     data.insert("ignore_errors".into(), json!(result.ignored));
                 }
-                self.emit_host_event(&format!("runner_on_{}", ending(result)), task, host, data, say);
+                self.emit_host_event(
+                    &format!("runner_on_{}", ending(result)),
+                    task,
+                    host,
+                    data,
+                    say,
+                );
             }
             // Anything else is plain output without a job event.
             _ => say(),
         }
     }
 
-    /// Emits the job event for a notice (handler notified, prompt, async poll, no hosts left); `say` prints its output.
+    /// Emits the job event for a notice (handler notified, prompt, async poll, no hosts left);
+    /// `say` prints its output.
     pub(in crate::report) fn notice(&self, notice: &Notice, say: impl FnOnce()) {
         let _turn = lock(&self.turn);
         match notice {
-            Notice::Notified { handler, host } => self.tell("playbook_on_notify", json!({"handler": handler, "host": host}), say),
+            Notice::Notified { handler, host } => {
+                self.tell("playbook_on_notify", json!({"handler": handler, "host": host}), say)
+            }
             Notice::Asked { variable, question, private } => {
-                self.tell("playbook_on_vars_prompt", json!({"varname": variable, "prompt": question, "private": private}), say);
+                self.tell(
+                    "playbook_on_vars_prompt",
+                    json!({"varname": variable, "prompt": question, "private": private}),
+                    say,
+                );
             }
             Notice::Background { task, host, job, status } => {
                 let (ending, finished) = match status {
@@ -243,7 +298,13 @@ impl JobEvents {
                     Some(_) => ("ok", true),
                 };
                 let result = json!({"ansible_job_id": job, "started": true, "finished": finished});
-                self.emit_host_event(&format!("runner_on_async_{ending}"), task, host, Map::from_iter([("res".to_owned(), result)]), say);
+                self.emit_host_event(
+                    &format!("runner_on_async_{ending}"),
+                    task,
+                    host,
+                    Map::from_iter([("res".to_owned(), result)]),
+                    say,
+                );
             }
             Notice::TooManyFailed => self.tell("playbook_on_no_hosts_remaining", json!({}), say),
             Notice::Unreported { .. } => {}
@@ -251,19 +312,34 @@ impl JobEvents {
     }
 
     /// Emits an event with the fields of the task and the host added to `data`.
-    fn emit_host_event(&self, event: &str, task: &TaskName, host: &str, data: Map<String, Json>, say: impl FnOnce()) {
+    fn emit_host_event(
+        &self,
+        event: &str,
+        task: &TaskName,
+        host: &str,
+        data: Map<String, Json>,
+        say: impl FnOnce(),
+    ) {
         let mut all = self.task_fields(task);
         all.insert("host".into(), json!(host));
         all.extend(data);
         self.tell(event, Json::Object(all), say);
     }
 
-    /// Emits `playbook_on_stats` with the counts per host; `artifacts` is the data of `set_stats`, and `say` prints the recap.
-    pub(in crate::report) fn end(&self, counts: &[(String, Counts)], artifacts: &Json, say: impl FnOnce()) {
+    /// Emits `playbook_on_stats` with the counts per host; `artifacts` is the data of `set_stats`,
+    /// and `say` prints the recap.
+    pub(in crate::report) fn end(
+        &self,
+        counts: &[(String, Counts)],
+        artifacts: &Json,
+        say: impl FnOnce(),
+    ) {
         let _turn = lock(&self.turn);
         let of = |count: fn(&Counts) -> usize| -> Json {
             let counted = counts.iter().filter(|(_, counts)| count(counts) > 0);
-            Json::Object(counted.map(|(host, counts)| (host.clone(), json!(count(counts)))).collect())
+            Json::Object(
+                counted.map(|(host, counts)| (host.clone(), json!(count(counts)))).collect(),
+            )
         };
         let data = json!({
             "changed": of(|c| c.changed), "dark": of(|c| c.unreachable), "failures": of(|c| c.failed), "ignored": of(|c| c.ignored),
@@ -274,7 +350,8 @@ impl JobEvents {
     }
 }
 
-/// Returns the suffix of the event name for a result's status, such as `failed` in `runner_on_failed`.
+/// Returns the suffix of the event name for a result's status, such as `failed` in
+/// `runner_on_failed`.
 fn ending(result: &TaskResult) -> &'static str {
     match result.status {
         Status::Failed => "failed",
@@ -289,7 +366,8 @@ fn result_fields(result: &TaskResult) -> Map<String, Json> {
     Map::from_iter([("res".to_owned(), result.value.to_json())])
 }
 
-/// Passes an event to all listeners, nested so that the first wraps the others and `say` runs innermost.
+/// Passes an event to all listeners, nested so that the first wraps the others and `say` runs
+/// innermost.
 fn around(listeners: &[Box<dyn Listener>], event: &JobEvent, say: &mut dyn FnMut()) {
     match listeners.split_first() {
         Some((first, others)) => first.hear(event, &mut || around(others, event, say)),

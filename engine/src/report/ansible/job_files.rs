@@ -44,7 +44,8 @@ impl JobFiles {
         let path = self.folder.join(format!("{uuid}-partial.json"));
         let staged = path.with_extension("json.tmp");
         // On failure, the event is lost but the run continues.
-        let _ = language::files::write::private(&staged, event.to_string().as_bytes()).and_then(|()| std::fs::rename(&staged, &path));
+        let _ = language::files::write::private(&staged, event.to_string().as_bytes())
+            .and_then(|()| std::fs::rename(&staged, &path));
     }
 }
 
@@ -52,7 +53,10 @@ impl Listener for JobFiles {
     fn hear(&self, event: &JobEvent, say: &mut dyn FnMut()) {
         let mut data = event.data.clone();
         let uuid = data.get("uuid").cloned().unwrap_or_default();
-        let parent = ["task_uuid", "play_uuid", "playbook_uuid"].iter().filter_map(|name| data.get(*name)).find(|parent| **parent != uuid);
+        let parent = ["task_uuid", "play_uuid", "playbook_uuid"]
+            .iter()
+            .filter_map(|name| data.get(*name))
+            .find(|parent| **parent != uuid);
         let mut all = Map::from_iter([
             ("event".to_owned(), json!(event.name)),
             ("uuid".into(), uuid.clone()),
@@ -60,12 +64,21 @@ impl Listener for JobFiles {
             ("pid".into(), json!(std::process::id())),
         ]);
         all.extend(parent.map(|parent| ("parent_uuid".to_owned(), parent.clone())));
-        for (name, variable_name) in [("job_id", "JOB_ID"), ("project_update_id", "PROJECT_UPDATE_ID")] {
-            all.extend(variable(variable_name).and_then(|id| id.parse::<i64>().ok()).map(|id| (name.to_owned(), json!(id))));
+        for (name, variable_name) in
+            [("job_id", "JOB_ID"), ("project_update_id", "PROJECT_UPDATE_ID")]
+        {
+            all.extend(
+                variable(variable_name)
+                    .and_then(|id| id.parse::<i64>().ok())
+                    .map(|id| (name.to_owned(), json!(id))),
+            );
         }
         let is_on = |name| variable(name).is_some_and(|value| value.eq_ignore_ascii_case("true"));
-        let leaves_out = is_on("RUNNER_OMIT_EVENTS") || is_on("RUNNER_ONLY_FAILED_EVENTS") && !event.name.ends_with("failed");
-        let largest = variable("MAX_EVENT_RES").and_then(|size| size.parse().ok()).unwrap_or(DEFAULT_MAX_RESULT_BYTES);
+        let leaves_out = is_on("RUNNER_OMIT_EVENTS")
+            || is_on("RUNNER_ONLY_FAILED_EVENTS") && !event.name.ends_with("failed");
+        let largest = variable("MAX_EVENT_RES")
+            .and_then(|size| size.parse().ok())
+            .unwrap_or(DEFAULT_MAX_RESULT_BYTES);
         if data.get("res").is_some_and(|result| result.to_string().len() > largest) {
             data.insert("res".into(), json!({}));
         }
@@ -77,7 +90,8 @@ impl Listener for JobFiles {
     }
 }
 
-/// Encodes `data` in base64 between ANSI codes that hide it on a terminal: ansible-runner's delimiter of an event's output.
+/// Encodes `data` in base64 between ANSI codes that hide it on a terminal: ansible-runner's
+/// delimiter of an event's output.
 fn mark(data: &Json) -> String {
     let coded = STANDARD.encode(data.to_string());
     let mut out = String::from("\x1b[K");
@@ -95,6 +109,11 @@ mod tests {
     fn marks_are_as_ansible_runner_reads_them() {
         assert_eq!(mark(&json!({})), "\x1b[Ke30=\x1b[4D\x1b[K");
         let long = mark(&json!({"uuid": "x".repeat(80)}));
-        assert!(long.starts_with("\x1b[KeyJ1dWlkIjoi") && long.contains("\x1b[78D") && long.ends_with("D\x1b[K"), "{long:?}");
+        assert!(
+            long.starts_with("\x1b[KeyJ1dWlkIjoi")
+                && long.contains("\x1b[78D")
+                && long.ends_with("D\x1b[K"),
+            "{long:?}"
+        );
     }
 }

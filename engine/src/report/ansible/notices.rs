@@ -4,12 +4,18 @@ use super::banner;
 use crate::event::{Notice, Status};
 use crate::report::legible::line;
 
-/// Returns Ansible's output for a notice (`ASYNC …`, `NO MORE HOSTS LEFT`), or `None` if it prints nothing for it.
+/// Returns Ansible's output for a notice (`ASYNC …`, `NO MORE HOSTS LEFT`), or `None` if it prints
+/// nothing for it.
 pub(super) fn told(notice: &Notice) -> Option<String> {
     match notice {
         Notice::Background { host, job, status, .. } => {
             let state = match status {
-                None => return Some(format!("ASYNC POLL on {}: jid={job} started=True finished=False", line(host))),
+                None => {
+                    return Some(format!(
+                        "ASYNC POLL on {}: jid={job} started=True finished=False",
+                        line(host)
+                    ));
+                }
                 Some(Status::Failed) => "FAILED",
                 Some(_) => "OK",
             };

@@ -24,12 +24,17 @@ fn started_entry(name: &str, id: &str, path: &str) -> Json {
 }
 
 impl JsonOutput {
-    /// Records a host's result under its task in the current play, with each flag in `more` (such as `failed`) set to true.
+    /// Records a host's result under its task in the current play, with each flag in `more` (such
+    /// as `failed`) set to true.
     fn result(&self, data: &Map<String, Json>, more: &[&str]) {
         let mut plays = lock(&self.plays);
         let tasks = plays.last_mut().and_then(|play| play["tasks"].as_array_mut());
         let uuid = text(data, "task_uuid");
-        let Some(task) = tasks.and_then(|tasks| tasks.iter_mut().rev().find(|task| task["task"]["id"] == uuid)) else { return };
+        let Some(task) =
+            tasks.and_then(|tasks| tasks.iter_mut().rev().find(|task| task["task"]["id"] == uuid))
+        else {
+            return;
+        };
         let mut result = data.get("res").and_then(Json::as_object).cloned().unwrap_or_default();
         more.iter().for_each(|name| _ = result.insert((*name).to_owned(), true.into()));
         result.insert("action".into(), text(data, "task_action").into());
@@ -40,11 +45,15 @@ impl JsonOutput {
 
 /// Builds the final JSON document from the plays, the counts per host and the data of `set_stats`.
 fn summary(plays: Vec<Json>, data: &Map<String, Json>) -> Json {
-    let hosts = data.get("processed").and_then(Json::as_object).into_iter().flatten().map(|(host, _)| host);
-    let count = |name: &str, host: &str| data.get(name).and_then(|of| of.get(host)).cloned().unwrap_or_else(|| json!(0));
+    let hosts =
+        data.get("processed").and_then(Json::as_object).into_iter().flatten().map(|(host, _)| host);
+    let count = |name: &str, host: &str| {
+        data.get(name).and_then(|of| of.get(host)).cloned().unwrap_or_else(|| json!(0))
+    };
     let of_host = |host: &String| {
         let words = ["ok", "changed", "failures", "skipped", "rescued", "ignored"];
-        let mut all: Map<String, Json> = words.iter().map(|word| ((*word).to_owned(), count(word, host))).collect();
+        let mut all: Map<String, Json> =
+            words.iter().map(|word| ((*word).to_owned(), count(word, host))).collect();
         all.insert("unreachable".into(), count("dark", host));
         (host.clone(), Json::Object(all))
     };
@@ -58,12 +67,17 @@ impl Listener for JsonOutput {
         let data = &event.data;
         match event.name.as_str() {
             "playbook_on_play_start" => {
-                let play = started_entry(text(data, "name"), text(data, "play_uuid"), text(data, "playbook"));
+                let play = started_entry(
+                    text(data, "name"),
+                    text(data, "play_uuid"),
+                    text(data, "playbook"),
+                );
                 lock(&self.plays).push(json!({"play": play, "tasks": []}));
             }
             "playbook_on_task_start" => {
                 let new = json!({"task": started_entry(&task(data), text(data, "task_uuid"), text(data, "task_path")), "hosts": {}});
-                if let Some(tasks) = lock(&self.plays).last_mut().and_then(|play| play["tasks"].as_array_mut())
+                if let Some(tasks) =
+                    lock(&self.plays).last_mut().and_then(|play| play["tasks"].as_array_mut())
                     && !tasks.iter().any(|known| known["task"]["id"] == new["task"]["id"])
                 {
                     tasks.push(new);
@@ -91,17 +105,31 @@ mod tests {
         let output = JsonOutput::default();
         let tell = |name: &str, data: Json| {
             let Json::Object(data) = data else { return };
-            output.hear(&JobEvent { name: name.into(), data }, &mut || panic!("nothing else is printed"));
+            output.hear(&JobEvent { name: name.into(), data }, &mut || {
+                panic!("nothing else is printed")
+            });
         };
         tell("playbook_on_play_start", json!({"name": "p", "play_uuid": "1"}));
         for id in ["2", "3", "3"] {
             tell("playbook_on_task_start", json!({"task": "t", "task_uuid": id}));
         }
-        tell("runner_on_failed", json!({"task": "t", "task_uuid": "2", "task_action": "command", "host": "h", "res": {"rc": 1}}));
+        tell(
+            "runner_on_failed",
+            json!({"task": "t", "task_uuid": "2", "task_action": "command", "host": "h", "res": {"rc": 1}}),
+        );
         let plays = std::mem::take(&mut *lock(&output.plays));
-        let all = summary(plays, json!({"processed": {"h": 1}, "failures": {"h": 1}}).as_object().expect("a dictionary"));
+        let all = summary(
+            plays,
+            json!({"processed": {"h": 1}, "failures": {"h": 1}}).as_object().expect("a dictionary"),
+        );
         assert_eq!(all["plays"][0]["tasks"].as_array().map(Vec::len), Some(2));
-        assert_eq!(all["plays"][0]["tasks"][0]["hosts"]["h"], json!({"rc": 1, "failed": true, "action": "command"}));
-        assert_eq!((&all["stats"]["h"]["failures"], &all["stats"]["h"]["ok"]), (&json!(1), &json!(0)));
+        assert_eq!(
+            all["plays"][0]["tasks"][0]["hosts"]["h"],
+            json!({"rc": 1, "failed": true, "action": "command"})
+        );
+        assert_eq!(
+            (&all["stats"]["h"]["failures"], &all["stats"]["h"]["ok"]),
+            (&json!(1), &json!(0))
+        );
     }
 }

@@ -58,11 +58,15 @@ impl Junit {
         Junit { options, cases: Mutex::default() }
     }
 
-    /// Returns the JUnit `classname` for a task at `PATH:LINE`, as `task_class` and `task_relative_path` shape it.
+    /// Returns the JUnit `classname` for a task at `PATH:LINE`, as `task_class` and
+    /// `task_relative_path` shape it.
     fn class(&self, place: &str) -> String {
         let (path, number) = place.rsplit_once(':').unwrap_or((place, ""));
         let path = match &self.options.task_relative_path {
-            Some(base) => self.relative(Path::new(path), &std::path::absolute(base).unwrap_or_else(|_| base.clone())),
+            Some(base) => self.relative(
+                Path::new(path),
+                &std::path::absolute(base).unwrap_or_else(|_| base.clone()),
+            ),
             None => PathBuf::from(path),
         };
         match self.options.task_class {
@@ -71,22 +75,31 @@ impl Junit {
         }
     }
 
-    /// Returns `path` relative to `base`. A file outside `base` goes under `replace_out_of_tree_path`, if that is set.
+    /// Returns `path` relative to `base`. A file outside `base` goes under
+    /// `replace_out_of_tree_path`, if that is set.
     fn relative(&self, path: &Path, base: &Path) -> PathBuf {
-        let shared = path.components().zip(base.components()).take_while(|(one, other)| one == other).count();
+        let shared = path
+            .components()
+            .zip(base.components())
+            .take_while(|(one, other)| one == other)
+            .count();
         let up = base.components().count() - shared;
         let rest: PathBuf = path.components().skip(shared).collect();
         match &self.options.replace_out_of_tree_path {
-            Some(instead) if up > 0 => Path::new(instead).join(path.file_name().unwrap_or_default()),
+            Some(instead) if up > 0 => {
+                Path::new(instead).join(path.file_name().unwrap_or_default())
+            }
             _ => std::iter::repeat_n(Component::ParentDir, up).collect::<PathBuf>().join(rest),
         }
     }
 
-    /// Records a task's result as a test case, unless the options exclude it (setup tasks, `test_case_prefix`).
+    /// Records a task's result as a test case, unless the options exclude it (setup tasks,
+    /// `test_case_prefix`).
     fn add_case(&self, data: &Map<String, Json>, verdict: Verdict) {
         let options = &self.options;
         let named = task(data);
-        let is_setup = matches!(text(data, "task_action").rsplit('.').next(), Some("setup" | "gather_facts"));
+        let is_setup =
+            matches!(text(data, "task_action").rsplit('.').next(), Some("setup" | "gather_facts"));
         let is_case = verdict == Verdict::Error || named.starts_with(&options.test_case_prefix);
         if is_setup && !options.include_setup_tasks_in_report || !is_case {
             return;
@@ -108,13 +121,17 @@ impl Junit {
         });
     }
 
-    /// Writes the report to `<output_dir>/<playbook>-<timestamp>.xml`, and only warns if that fails.
+    /// Writes the report to `<output_dir>/<playbook>-<timestamp>.xml`, and only warns if that
+    /// fails.
     fn write(&self, playbook: &str) {
-        let name = Path::new(playbook).file_stem().unwrap_or_default().to_string_lossy().into_owned();
+        let name =
+            Path::new(playbook).file_stem().unwrap_or_default().to_string_lossy().into_owned();
         let folder = &self.options.output_dir;
         let path = folder.join(format!("{name}-{}.xml", language::template::local_time("%s.%f")));
         let written = std::fs::create_dir_all(folder);
-        if let Err(error) = written.and_then(|()| std::fs::write(&path, render(&name, &lock(&self.cases)))) {
+        if let Err(error) =
+            written.and_then(|()| std::fs::write(&path, render(&name, &lock(&self.cases))))
+        {
             regret(&format!("`junit` cannot write {}", path.display()), &error.to_string());
         }
     }
@@ -122,22 +139,34 @@ impl Junit {
 
 fn render(name: &str, cases: &[Case]) -> String {
     let count = |verdict: Verdict| cases.iter().filter(|case| case.verdict == verdict).count();
-    let (errors, failures, skipped) = (count(Verdict::Error), count(Verdict::Failure), count(Verdict::Skipped));
+    let (errors, failures, skipped) =
+        (count(Verdict::Error), count(Verdict::Failure), count(Verdict::Skipped));
     let seconds: f64 = cases.iter().map(|case| case.seconds).sum();
     let sums = format!("disabled=\"0\" errors=\"{errors}\" failures=\"{failures}\"");
     let tests = format!("tests=\"{}\" time=\"{seconds:.6}\"", cases.len());
     let mut out = format!("<?xml version=\"1.0\" ?>\n<testsuites {sums} {tests}>\n");
-    let _ = writeln!(out, "\t<testsuite {sums} name=\"{}\" skipped=\"{skipped}\" {tests}>", xml(name));
+    let _ =
+        writeln!(out, "\t<testsuite {sums} name=\"{}\" skipped=\"{skipped}\" {tests}>", xml(name));
     for case in cases {
-        let _ =
-            writeln!(out, "\t\t<testcase classname=\"{}\" name=\"{}\" time=\"{:.6}\">", xml(&case.class), xml(&case.name), case.seconds);
+        let _ = writeln!(
+            out,
+            "\t\t<testcase classname=\"{}\" name=\"{}\" time=\"{:.6}\">",
+            xml(&case.class),
+            xml(&case.name),
+            case.seconds
+        );
         // Only attribute values need line breaks escaped.
         let (message, output) = (xml(&case.message), xml(&case.output).replace("&#10;", "\n"));
         let _ = match case.verdict {
             Verdict::Passed => writeln!(out, "\t\t\t<system-out>{output}</system-out>"),
             Verdict::Skipped => writeln!(out, "\t\t\t<skipped>{message}</skipped>"),
-            Verdict::Failure => writeln!(out, "\t\t\t<failure message=\"{message}\" type=\"failure\">{output}</failure>"),
-            Verdict::Error => writeln!(out, "\t\t\t<error message=\"{message}\" type=\"error\">{output}</error>"),
+            Verdict::Failure => writeln!(
+                out,
+                "\t\t\t<failure message=\"{message}\" type=\"failure\">{output}</failure>"
+            ),
+            Verdict::Error => {
+                writeln!(out, "\t\t\t<error message=\"{message}\" type=\"error\">{output}</error>")
+            }
         };
         out.push_str("\t\t</testcase>\n");
     }
@@ -150,12 +179,16 @@ impl Listener for Junit {
         let data = &event.data;
         let is = |name: &str| data.get(name).is_some_and(|value| *value == Json::Bool(true));
         match event.name.as_str() {
-            "runner_on_ok" if self.options.fail_on_change && data["res"]["changed"] == Json::Bool(true) => {
+            "runner_on_ok"
+                if self.options.fail_on_change && data["res"]["changed"] == Json::Bool(true) =>
+            {
                 self.add_case(data, Verdict::Failure)
             }
             "runner_on_ok" => self.add_case(data, Verdict::Passed),
             "runner_on_skipped" => self.add_case(data, Verdict::Skipped),
-            "runner_on_failed" if is("ignore_errors") && !self.options.fail_on_ignore => self.add_case(data, Verdict::Passed),
+            "runner_on_failed" if is("ignore_errors") && !self.options.fail_on_ignore => {
+                self.add_case(data, Verdict::Passed)
+            }
             "runner_on_failed" | "runner_on_unreachable" => self.add_case(data, Verdict::Error),
             "playbook_on_stats" => self.write(text(data, "playbook")),
             _ => {}
@@ -183,7 +216,11 @@ mod tests {
         tell("runner_on_failed", event("two", 2, json!({"msg": "a<b"})));
         tell("runner_on_skipped", event("three", 3, json!({"skip_reason": "no"})));
         tell("playbook_on_stats", json!({"playbook": "/p/site.yml"}));
-        let file = std::fs::read_dir(folder.path().join("out")).expect("it was made").next().expect("a file").expect("it can be read");
+        let file = std::fs::read_dir(folder.path().join("out"))
+            .expect("it was made")
+            .next()
+            .expect("a file")
+            .expect("it can be read");
         assert!(file.file_name().to_string_lossy().starts_with("site-"));
         std::fs::read_to_string(file.path()).expect("text")
     }
@@ -201,6 +238,11 @@ mod tests {
         };
         let text = report_with(strict);
         assert!(text.contains("<testcase classname=\"../r/main\" name=\"[h] P: one\""), "{text}");
-        assert!(text.contains("<failure message=\"done\"") && text.contains("P: two") && !text.contains("P: three"), "{text}");
+        assert!(
+            text.contains("<failure message=\"done\"")
+                && text.contains("P: two")
+                && !text.contains("P: three"),
+            "{text}"
+        );
     }
 }

@@ -20,7 +20,10 @@ impl LogPlays {
         match std::fs::create_dir_all(&folder) {
             Ok(()) => Some(LogPlays { folder }),
             Err(error) => {
-                regret(&format!("`log_plays` cannot write to {}", folder.display()), &error.to_string());
+                regret(
+                    &format!("`log_plays` cannot write to {}", folder.display()),
+                    &error.to_string(),
+                );
                 None
             }
         }
@@ -33,7 +36,15 @@ fn entry(event: &JobEvent, category: &str) -> String {
     let playbook = text(&event.data, "playbook");
     let playbook = playbook.rsplit('/').next().unwrap_or(playbook);
     let result = event.data.get("res").cloned().unwrap_or(Json::Null);
-    let words = [&now, playbook, text(&event.data, "task"), text(&event.data, "task_action"), category, &one_line(&result)].join(" - ");
+    let words = [
+        &now,
+        playbook,
+        text(&event.data, "task"),
+        text(&event.data, "task_action"),
+        category,
+        &one_line(&result),
+    ]
+    .join(" - ");
     format!("{}\n\n", crate::report::legible::line(&words))
 }
 
@@ -55,7 +66,9 @@ impl Listener for LogPlays {
         let path = self.folder.join(host);
         // Results may contain sensitive data.
         let written = OpenOptions::new().create(true).append(true).mode(0o600).open(&path);
-        if let Err(error) = written.and_then(|mut file| file.write_all(entry(event, category).as_bytes())) {
+        if let Err(error) =
+            written.and_then(|mut file| file.write_all(entry(event, category).as_bytes()))
+        {
             regret(&format!("`log_plays` cannot write {}", path.display()), &error.to_string());
         }
     }
@@ -71,15 +84,17 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let log = LogPlays::new(folder.path().join("log")).expect("it can be written");
         for host in ["a", "../b"] {
-            let Json::Object(data) =
-                json!({"host": host, "playbook": "/x/p.yml", "task": "Say", "task_action": "command", "res": {"rc": 0, "changed": true}})
+            let Json::Object(data) = json!({"host": host, "playbook": "/x/p.yml", "task": "Say", "task_action": "command", "res": {"rc": 0, "changed": true}})
             else {
                 return;
             };
             log.hear(&JobEvent { name: "runner_on_ok".into(), data }, &mut || {});
         }
         let text = std::fs::read_to_string(folder.path().join("log/a")).expect("it is there");
-        assert_eq!(text.split_once(" - ").expect("a date").1, "p.yml - Say - command - OK - {\"changed\": true, \"rc\": 0}\n\n");
+        assert_eq!(
+            text.split_once(" - ").expect("a date").1,
+            "p.yml - Say - command - OK - {\"changed\": true, \"rc\": 0}\n\n"
+        );
         assert!(!folder.path().join("b").exists());
     }
 }

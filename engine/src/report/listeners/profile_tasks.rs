@@ -30,7 +30,8 @@ struct TaskTiming {
 }
 
 impl ProfileTasks {
-    /// Creates the callback. `most` limits the rows of the final table (`None`: all), and `order` is `descending`, `ascending` or `none`.
+    /// Creates the callback. `most` limits the rows of the final table (`None`: all), and `order`
+    /// is `descending`, `ascending` or `none`.
     pub(crate) fn new(most: Option<usize>, order: String, summary_only: bool) -> ProfileTasks {
         ProfileTasks { most, order, summary_only, began: Instant::now(), tasks: Mutex::default() }
     }
@@ -39,7 +40,11 @@ impl ProfileTasks {
     /// the total elapsed time.
     fn stamp(&self, last: Duration) -> String {
         let now = language::template::local_time("%A %d %B %Y  %H:%M:%S");
-        let line = format!("{now} ({}){:>17}", format_duration(last), format_duration(self.began.elapsed()));
+        let line = format!(
+            "{now} ({}){:>17}",
+            format_duration(last),
+            format_duration(self.began.elapsed())
+        );
         format!("{line} {}\n", "*".repeat(WIDTH.saturating_sub(line.chars().count() + 1).max(3)))
     }
 
@@ -71,7 +76,13 @@ impl ProfileTasks {
 /// Formats a duration as `0:01:02.345`.
 fn format_duration(time: Duration) -> String {
     let seconds = time.as_secs();
-    format!("{}:{:02}:{:02}.{:03}", seconds / 3600, seconds / 60 % 60, seconds % 60, time.subsec_millis())
+    format!(
+        "{}:{:02}:{:02}.{:03}",
+        seconds / 3600,
+        seconds / 60 % 60,
+        seconds % 60,
+        time.subsec_millis()
+    )
 }
 
 impl Listener for ProfileTasks {
@@ -88,12 +99,22 @@ impl Listener for ProfileTasks {
                 if !self.summary_only {
                     print(&self.stamp(last));
                 }
-                tasks.push(TaskTiming { uuid, name: task(&event.data), since: Instant::now(), took: Duration::ZERO });
+                tasks.push(TaskTiming {
+                    uuid,
+                    name: task(&event.data),
+                    since: Instant::now(),
+                    took: Duration::ZERO,
+                });
             }
             "playbook_on_stats" => {
                 let mut tasks = lock(&self.tasks);
                 let last = ProfileTasks::stop(&mut tasks);
-                print(&format!("\nTASKS RECAP {}\n{}{}", "*".repeat(WIDTH - 12), self.stamp(last), self.table(&tasks)));
+                print(&format!(
+                    "\nTASKS RECAP {}\n{}{}",
+                    "*".repeat(WIDTH - 12),
+                    self.stamp(last),
+                    self.table(&tasks)
+                ));
             }
             _ => {}
         }
@@ -116,7 +137,10 @@ mod tests {
         let table = ProfileTasks::new(Some(2), "descending".into(), false).table(&tasks);
         let lines: Vec<&str> = table.lines().skip(1).collect();
         assert!(
-            lines.len() == 2 && lines[0].starts_with("long ---") && lines[0].ends_with("- 1.44s") && lines[1].starts_with("middle "),
+            lines.len() == 2
+                && lines[0].starts_with("long ---")
+                && lines[0].ends_with("- 1.44s")
+                && lines[1].starts_with("middle "),
             "{table}"
         );
         assert!(lines.iter().all(|line| line.len() == WIDTH), "{table}");

@@ -26,17 +26,28 @@ pub(crate) struct PythonCallbacks {
 }
 
 impl PythonCallbacks {
-    /// Starts the Python process for these callback plugins; `speaks` means that the first is the stdout callback. Returns `None` if there
-    /// are no plugins, or, with a warning, if they cannot be started.
-    pub(crate) fn start(callbacks: &[Callback], speaks: bool, about: &Json) -> Option<PythonCallbacks> {
+    /// Starts the Python process for these callback plugins; `speaks` means that the first is the
+    /// stdout callback. Returns `None` if there are no plugins, or, with a warning, if they cannot
+    /// be started.
+    pub(crate) fn start(
+        callbacks: &[Callback],
+        speaks: bool,
+        about: &Json,
+    ) -> Option<PythonCallbacks> {
         let near = &callbacks.first()?.path;
-        let all: Vec<Json> = callbacks.iter().map(|one| json!({"name": one.name, "path": one.path, "options": one.options})).collect();
+        let all: Vec<Json> = callbacks
+            .iter()
+            .map(|one| json!({"name": one.name, "path": one.path, "options": one.options}))
+            .collect();
         let mut given = about.clone();
         given["plugins"] = all.into();
         match Callbacks::start(near, &given, &mut said) {
             Ok(process) => Some(PythonCallbacks { process: Mutex::new(Some(process)), speaks }),
             Err(error) => {
-                regret("callback plugins are left out", &[vec![error.summary.clone()], error.notes.clone()].concat().join(": "));
+                regret(
+                    "callback plugins are left out",
+                    &[vec![error.summary.clone()], error.notes.clone()].concat().join(": "),
+                );
                 None
             }
         }

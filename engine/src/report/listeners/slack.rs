@@ -20,20 +20,35 @@ pub(super) fn escaped(text: &str) -> String {
 
 /// Formats the counts per host of a `playbook_on_stats` event as a plain-text table.
 pub(super) fn table(data: &Map<String, Json>) -> String {
-    let hosts: Vec<&String> = data.get("processed").and_then(Json::as_object).into_iter().flatten().map(|(host, _)| host).collect();
+    let hosts: Vec<&String> = data
+        .get("processed")
+        .and_then(Json::as_object)
+        .into_iter()
+        .flatten()
+        .map(|(host, _)| host)
+        .collect();
     let width = hosts.iter().map(|host| host.chars().count()).max().unwrap_or_default().max(4);
-    let mut out = format!("{:width$}  ok  changed  unreachable  failed  rescued  ignored\n", "host");
+    let mut out =
+        format!("{:width$}  ok  changed  unreachable  failed  rescued  ignored\n", "host");
     for host in hosts {
-        let count = |name: &str| data.get(name).and_then(|of| of.get(host)).and_then(Json::as_u64).unwrap_or_default();
-        let [ok, changed, dark, failed, rescued, ignored] = ["ok", "changed", "dark", "failures", "rescued", "ignored"].map(count);
-        let _ = writeln!(out, "{host:width$}  {ok:2}  {changed:7}  {dark:11}  {failed:6}  {rescued:7}  {ignored:7}");
+        let count = |name: &str| {
+            data.get(name).and_then(|of| of.get(host)).and_then(Json::as_u64).unwrap_or_default()
+        };
+        let [ok, changed, dark, failed, rescued, ignored] =
+            ["ok", "changed", "dark", "failures", "rescued", "ignored"].map(count);
+        let _ = writeln!(
+            out,
+            "{host:width$}  {ok:2}  {changed:7}  {dark:11}  {failed:6}  {rescued:7}  {ignored:7}"
+        );
     }
     out
 }
 
 /// Returns whether any host failed or was unreachable.
 pub(super) fn has_failed(data: &Map<String, Json>) -> bool {
-    ["failures", "dark"].iter().any(|name| data.get(*name).and_then(Json::as_object).is_some_and(|hosts| !hosts.is_empty()))
+    ["failures", "dark"].iter().any(|name| {
+        data.get(*name).and_then(Json::as_object).is_some_and(|hosts| !hosts.is_empty())
+    })
 }
 
 impl Slack {
@@ -53,11 +68,25 @@ impl Listener for Slack {
         say();
         let name = |name: &str| escaped(text(&event.data, name));
         match event.name.as_str() {
-            "playbook_on_start" => self.send(&format!("*Playbook initiated*\n\n*{}*", name("playbook")), "warning"),
-            "playbook_on_play_start" => self.send(&format!("*Starting play*\n\n*{}*", name("name")), "warning"),
+            "playbook_on_start" => {
+                self.send(&format!("*Playbook initiated*\n\n*{}*", name("playbook")), "warning")
+            }
+            "playbook_on_play_start" => {
+                self.send(&format!("*Starting play*\n\n*{}*", name("name")), "warning")
+            }
             "playbook_on_stats" => {
-                let (word, colour) = if has_failed(&event.data) { ("Failed!", "danger") } else { ("Success!", "good") };
-                self.send(&format!("*Playbook Complete*\n\n*{word}*\n```\n{}```", escaped(&table(&event.data))), colour);
+                let (word, colour) = if has_failed(&event.data) {
+                    ("Failed!", "danger")
+                } else {
+                    ("Success!", "good")
+                };
+                self.send(
+                    &format!(
+                        "*Playbook Complete*\n\n*{word}*\n```\n{}```",
+                        escaped(&table(&event.data))
+                    ),
+                    colour,
+                );
             }
             _ => {}
         }

@@ -27,12 +27,22 @@ impl std::fmt::Debug for Login {
 ///
 /// # Errors
 /// The connection fails, the server refuses, or a login is given but the server offers no TLS.
-pub(super) fn send(server: &str, port: u16, login: Option<&Login>, from: &str, to: &[&str], text: &str) -> Result<(), String> {
+pub(super) fn send(
+    server: &str,
+    port: u16,
+    login: Option<&Login>,
+    from: &str,
+    to: &[&str],
+    text: &str,
+) -> Result<(), String> {
     let failed = |error: std::io::Error| format!("{server}:{port}: {error}");
     let mut addresses = (server, port).to_socket_addrs().map_err(failed)?;
     let stream = addresses.find_map(|address| TcpStream::connect_timeout(&address, PATIENCE).ok());
     let stream = stream.ok_or_else(|| format!("{server}:{port} does not answer"))?;
-    stream.set_read_timeout(Some(PATIENCE)).and_then(|()| stream.set_write_timeout(Some(PATIENCE))).map_err(failed)?;
+    stream
+        .set_read_timeout(Some(PATIENCE))
+        .and_then(|()| stream.set_write_timeout(Some(PATIENCE)))
+        .map_err(failed)?;
     let request = Request::get(&format!("https://{server}/"));
     if port == IMPLICIT_TLS_PORT {
         let mut mail = SmtpSession(BufReader::new(secured(&request, server, stream)?));
@@ -57,20 +67,26 @@ pub(super) fn send(server: &str, port: u16, login: Option<&Login>, from: &str, t
 struct SmtpSession<S>(BufReader<S>);
 
 impl<S: Read + Write> SmtpSession<S> {
-    /// Reads one SMTP reply, possibly of several lines. Returns it as `Ok` if its code begins with the digit `kind`, else as `Err`.
+    /// Reads one SMTP reply, possibly of several lines. Returns it as `Ok` if its code begins with
+    /// the digit `kind`, else as `Err`.
     fn expect(&mut self, kind: char) -> Result<String, String> {
         let mut answer = String::new();
         loop {
             let mut line = String::new();
             // Limit the line length, in case the peer never sends a line ending.
-            let read = (&mut self.0).take(4096).read_line(&mut line).map_err(|error| error.to_string())?;
+            let read =
+                (&mut self.0).take(4096).read_line(&mut line).map_err(|error| error.to_string())?;
             if read == 0 {
                 return Err("the mail server ended the conversation".into());
             }
             let is_last = line.as_bytes().get(3) != Some(&b'-') || answer.len() > 1 << 16;
             answer.push_str(&line);
             if is_last {
-                return if line.starts_with(kind) { Ok(answer) } else { Err(answer.trim().to_owned()) };
+                return if line.starts_with(kind) {
+                    Ok(answer)
+                } else {
+                    Err(answer.trim().to_owned())
+                };
             }
         }
     }
@@ -85,15 +101,27 @@ impl<S: Read + Write> SmtpSession<S> {
     /// Sends `EHLO` and returns the reply, which lists the server's extensions, in upper case.
     fn greet(&mut self) -> Result<String, String> {
         let name = rustix::system::uname().nodename().to_string_lossy().into_owned();
-        let is_name = !name.is_empty() && name.chars().all(|letter| letter.is_ascii_alphanumeric() || matches!(letter, '.' | '-'));
+        let is_name = !name.is_empty()
+            && name
+                .chars()
+                .all(|letter| letter.is_ascii_alphanumeric() || matches!(letter, '.' | '-'));
         let name = if is_name { name } else { "localhost".into() };
         self.ask(&format!("EHLO {name}"), '2').map(|answer| answer.to_uppercase())
     }
 
     /// Authenticates if a login is given, sends the envelope and the message, and quits.
-    fn deliver(&mut self, login: Option<&Login>, from: &str, to: &[&str], text: &str) -> Result<(), String> {
+    fn deliver(
+        &mut self,
+        login: Option<&Login>,
+        from: &str,
+        to: &[&str],
+        text: &str,
+    ) -> Result<(), String> {
         if let Some(Login { user, password }) = login {
-            self.ask(&format!("AUTH PLAIN {}", STANDARD.encode(format!("\0{user}\0{password}"))), '2')?;
+            self.ask(
+                &format!("AUTH PLAIN {}", STANDARD.encode(format!("\0{user}\0{password}"))),
+                '2',
+            )?;
         }
         self.ask(&format!("MAIL FROM:<{from}>"), '2')?;
         for one in to {
@@ -101,8 +129,10 @@ impl<S: Read + Write> SmtpSession<S> {
         }
         self.ask("DATA", '3')?;
         // Dot-stuffing: a line with a single dot would end the message.
-        let body: String =
-            text.split_inclusive("\r\n").map(|line| if line.starts_with('.') { format!(".{line}") } else { line.to_owned() }).collect();
+        let body: String = text
+            .split_inclusive("\r\n")
+            .map(|line| if line.starts_with('.') { format!(".{line}") } else { line.to_owned() })
+            .collect();
         self.ask(&format!("{body}."), '2')?;
         // The server has accepted the message, so the reply to `QUIT` does not matter.
         let _ = self.ask("QUIT", '2');
@@ -138,8 +168,28 @@ mod tests {
             }
             heard
         });
-        send("127.0.0.1", port, None, "a@example.org", &["b@example.org"], "Subject: x\r\n\r\n.hidden\r\n").expect("it is taken");
+        send(
+            "127.0.0.1",
+            port,
+            None,
+            "a@example.org",
+            &["b@example.org"],
+            "Subject: x\r\n\r\n.hidden\r\n",
+        )
+        .expect("it is taken");
         let heard = server.join().expect("it ends");
-        assert_eq!(heard[1..], ["MAIL FROM:<a@example.org>", "RCPT TO:<b@example.org>", "DATA", "Subject: x", "", "..hidden", ".", "QUIT"]);
+        assert_eq!(
+            heard[1..],
+            [
+                "MAIL FROM:<a@example.org>",
+                "RCPT TO:<b@example.org>",
+                "DATA",
+                "Subject: x",
+                "",
+                "..hidden",
+                ".",
+                "QUIT"
+            ]
+        );
     }
 }

@@ -10,7 +10,10 @@ pub(crate) struct Timer(pub(crate) Instant);
 /// Formats a duration as the `timer` callback does.
 fn words(seconds: u64) -> String {
     let (days, hours, minutes) = (seconds / 86_400, seconds / 3600 % 24, seconds / 60 % 60);
-    format!("Playbook run took {days} days, {hours} hours, {minutes} minutes, {} seconds", seconds % 60)
+    format!(
+        "Playbook run took {days} days, {hours} hours, {minutes} minutes, {} seconds",
+        seconds % 60
+    )
 }
 
 impl Listener for Timer {

@@ -31,7 +31,8 @@ type RenderedFailure<'a> = (&'a str, &'a Failure, String);
 /// failure are grouped.
 pub(super) fn failures(mut failures: Vec<Failure>, p: Paint) -> String {
     // Sort by task, since hosts finish in any order.
-    failures.sort_by(|(a, one, _), (b, other, _)| (one.id, a.len(), a).cmp(&(other.id, b.len(), b)));
+    failures
+        .sort_by(|(a, one, _), (b, other, _)| (one.id, a.len(), a).cmp(&(other.id, b.len(), b)));
     let mut alike: IndexMap<(u32, String), Vec<RenderedFailure<'_>>> = IndexMap::new();
     for failure in &failures {
         let (host, task, result) = failure;
@@ -43,7 +44,11 @@ pub(super) fn failures(mut failures: Vec<Failure>, p: Paint) -> String {
         let hosts: Vec<&str> = all.iter().map(|(host, ..)| *host).collect();
         let (first, (_, task, result), text) = &all[0];
         let what = if result.status == Status::Unreachable { "unreachable" } else { "failed" };
-        let example = if all.iter().all(|(.., other)| other == text) { String::new() } else { format!(", for example on {first}") };
+        let example = if all.iter().all(|(.., other)| other == text) {
+            String::new()
+        } else {
+            format!(", for example on {first}")
+        };
         let hosts = legible::line(&names(&hosts)).into_owned();
         let text = with_all_addresses(text, all.iter().map(|(.., text)| text.as_str()));
         let _ = write!(out, "\n{}: {hosts}: {}{example}\n{text}", p.red(what), p.bold(&task.name));
@@ -77,7 +82,8 @@ fn failure_text(task: &TaskName, result: &TaskResult, p: Paint) -> String {
         }
         None => {
             let _ = writeln!(out, "  --> {}", task.place);
-            let _ = writeln!(out, "{}", indented(result.message.as_deref().unwrap_or("no message")));
+            let _ =
+                writeln!(out, "{}", indented(result.message.as_deref().unwrap_or("no message")));
             append_last_output(&mut out, &result.value);
             if let Some(hint) = &result.hint {
                 let _ = writeln!(out, "hint: {hint}");
@@ -94,42 +100,70 @@ pub(super) fn totals(counts: &[(String, Counts)], elapsed: Duration, p: Paint) -
     for (host, c) in counts.iter().filter(|(_, c)| c.changed + c.failed + c.unreachable > 0) {
         groups.entry(done(c, p)).or_default().push((host, c));
     }
-    let is_calm = |hosts: &[(&str, &Counts)]| hosts.iter().all(|(_, c)| c.failed + c.unreachable == 0);
+    let is_calm =
+        |hosts: &[(&str, &Counts)]| hosts.iter().all(|(_, c)| c.failed + c.unreachable == 0);
     if groups.len() > MAX_SUMMARY_LINES {
-        let (calm, others): (Vec<_>, Vec<_>) = groups.into_iter().partition(|(_, hosts)| is_calm(hosts));
+        let (calm, others): (Vec<_>, Vec<_>) =
+            groups.into_iter().partition(|(_, hosts)| is_calm(hosts));
         let calm: Vec<_> = calm.into_iter().flat_map(|(_, hosts)| hosts).collect();
         let changed = || calm.iter().map(|(_, c)| c.changed);
-        let range = changed().min().zip(changed().max()).map(|(least, most)| format!("{least} to {most} changed"));
+        let range = changed()
+            .min()
+            .zip(changed().max())
+            .map(|(least, most)| format!("{least} to {most} changed"));
         groups = range.map(|range| (range, calm)).into_iter().chain(others).collect();
     }
     let label = |hosts: &[(&str, &Counts)]| {
         let names = names(&hosts.iter().map(|(host, _)| *host).collect::<Vec<_>>());
-        if names.chars().count() > MAX_HOST_LIST_WIDTH { format!("{} hosts", hosts.len()) } else { names }
+        if names.chars().count() > MAX_HOST_LIST_WIDTH {
+            format!("{} hosts", hosts.len())
+        } else {
+            names
+        }
     };
     let each = |hosts: &[(&str, &Counts)]| if hosts.len() > 1 { " each" } else { "" };
-    let rows: Vec<(String, String)> = groups.iter().map(|(done, hosts)| (label(hosts), format!("{done}{}", each(hosts)))).collect();
+    let rows: Vec<(String, String)> = groups
+        .iter()
+        .map(|(done, hosts)| (label(hosts), format!("{done}{}", each(hosts))))
+        .collect();
     let width = rows.iter().map(|(hosts, _)| hosts.chars().count()).max().unwrap_or(0);
     let mut out = String::new();
     for (hosts, done) in rows {
         let _ = writeln!(out, "  {hosts:width$}  {done}");
     }
     let sum = |f: fn(&Counts) -> usize| counts.iter().map(|(_, c)| f(c)).sum::<usize>();
-    let (changed, lost) = (sum(|c| c.changed), [(sum(|c| c.failed), "failed"), (sum(|c| c.unreachable), "unreachable")]);
+    let (changed, lost) = (
+        sum(|c| c.changed),
+        [(sum(|c| c.failed), "failed"), (sum(|c| c.unreachable), "unreachable")],
+    );
     let hosts = counts.len();
-    let lost: Vec<String> = lost.iter().filter(|(n, _)| *n > 0).map(|(n, what)| p.red(&format!("{n} {what}"))).collect();
+    let lost: Vec<String> = lost
+        .iter()
+        .filter(|(n, _)| *n > 0)
+        .map(|(n, what)| p.red(&format!("{n} {what}")))
+        .collect();
     let verdict = match (lost.is_empty(), changed) {
         (true, 0) => p.green("no changes"),
         (true, changed) => p.green(&format!("{changed} changed")),
         (false, changed) => format!("{changed} changed, {}", lost.join(", ")),
     };
-    let _ = write!(out, "{hosts} host{}, {verdict}, {:.1}s", if hosts == 1 { "" } else { "s" }, elapsed.as_secs_f64());
+    let _ = write!(
+        out,
+        "{hosts} host{}, {verdict}, {:.1}s",
+        if hosts == 1 { "" } else { "s" },
+        elapsed.as_secs_f64()
+    );
     out
 }
 
 /// Formats one host's counts, such as `5 ok (2 changed), 1 failed`, with failures in red.
 fn done(c: &Counts, p: Paint) -> String {
-    let numbers =
-        [(c.failed, "failed", true), (c.unreachable, "unreachable", true), (c.rescued, "rescued", false), (c.ignored, "ignored", false)];
+    let numbers = [
+        (c.failed, "failed", true),
+        (c.unreachable, "unreachable", true),
+        (c.rescued, "rescued", false),
+        (c.ignored, "ignored", false),
+    ];
     let told = numbers.iter().filter(|(n, ..)| *n > 0).map(|(n, what, wrong)| {
         let text = format!("{n} {what}");
         if *wrong { p.red(&text) } else { text }
@@ -152,18 +186,32 @@ fn note_failed_items(out: &mut String, value: &Value) {
     }
 }
 
-/// Appends, for each failed item or result, the last ten lines of stdout and of stderr that its message does not already hold.
+/// Appends, for each failed item or result, the last ten lines of stdout and of stderr that its
+/// message does not already hold.
 fn append_last_output(out: &mut String, value: &Value) {
     for item in failed(value) {
         if let Some(label) = item.get("item") {
-            let _ = writeln!(out, "    item {}: {}", brief(label, 60), item.get("msg").map(|m| brief(m, 200)).unwrap_or_default());
+            let _ = writeln!(
+                out,
+                "    item {}: {}",
+                brief(label, 60),
+                item.get("msg").map(|m| brief(m, 200)).unwrap_or_default()
+            );
         }
         // Messages of programs are made of what they print.
-        let message = lines(item.get("msg").and_then(Value::as_str).unwrap_or_default()).into_owned();
+        let message =
+            lines(item.get("msg").and_then(Value::as_str).unwrap_or_default()).into_owned();
         for stream in ["stdout", "stderr"] {
-            let Some(text) = item.get(stream).and_then(Value::as_str).filter(|t| !t.trim().is_empty()) else { continue };
+            let Some(text) =
+                item.get(stream).and_then(Value::as_str).filter(|t| !t.trim().is_empty())
+            else {
+                continue;
+            };
             let text = lines(text);
-            let last: Vec<&str> = text.split_terminator('\n').filter(|line| line.trim().is_empty() || !message.contains(line)).collect();
+            let last: Vec<&str> = text
+                .split_terminator('\n')
+                .filter(|line| line.trim().is_empty() || !message.contains(line))
+                .collect();
             for line in &last[last.len().saturating_sub(10)..] {
                 let _ = writeln!(out, "    {stream} | {line}");
             }

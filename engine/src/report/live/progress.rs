@@ -39,7 +39,11 @@ struct Active {
 
 /// Returns where progress bars are drawn: on the terminal, or nowhere.
 pub(super) fn draw_target(visible: bool) -> ProgressDrawTarget {
-    if visible { ProgressDrawTarget::term_like_with_hz(Box::new(Screen::default()), 20) } else { ProgressDrawTarget::hidden() }
+    if visible {
+        ProgressDrawTarget::term_like_with_hz(Box::new(Screen::default()), 20)
+    } else {
+        ProgressDrawTarget::hidden()
+    }
 }
 
 impl Progress {
@@ -118,28 +122,38 @@ impl Progress {
     /// Updates the shared progress line: how many hosts have finished the oldest open task, and
     /// which have not.
     fn refresh(&mut self, tally: &Tally) {
-        let Some((task, passed, hosts, behind)) = tally.progress().or_else(|| self.initial_progress()) else { return };
+        let Some((task, passed, hosts, behind)) =
+            tally.progress().or_else(|| self.initial_progress())
+        else {
+            return;
+        };
         let left = hosts - passed;
         // Never throttle the update that names the last remaining hosts.
-        if self.all.is_some() && left > behind.len() && self.refreshed.elapsed() < REFRESH_INTERVAL {
+        if self.all.is_some() && left > behind.len() && self.refreshed.elapsed() < REFRESH_INTERVAL
+        {
             return;
         }
         let more = if left > behind.len() { ", …" } else { "" };
-        let waiting = if behind.is_empty() { String::new() } else { format!(", waiting for {}{more}", behind.join(", ")) };
+        let waiting = if behind.is_empty() {
+            String::new()
+        } else {
+            format!(", waiting for {}{more}", behind.join(", "))
+        };
         let text = format!("{task}  {passed} of {hosts} hosts{waiting}");
         let bar = self.all.get_or_insert_with(|| spinner(&self.bars));
         bar.set_message(text);
         self.refreshed = Instant::now();
     }
 
-    /// Returns the progress before any host has finished a task, in the shape of `Tally::progress`. Returns `None` if no host is active.
+    /// Returns the progress before any host has finished a task, in the shape of `Tally::progress`.
+    /// Returns `None` if no host is active.
     fn initial_progress(&self) -> Option<(&str, usize, usize, Vec<&str>)> {
         let active = self.active.values().next()?;
         Some((&active.task, 0, self.hosts, Vec::new()))
     }
 
-    /// Returns a `running` line for logs that names the hosts and the task being waited for, after a long silence, else `None`. Each such
-    /// line doubles the silence needed for the next.
+    /// Returns a `running` line for logs that names the hosts and the task being waited for, after
+    /// a long silence, else `None`. Each such line doubles the silence needed for the next.
     pub(super) fn waits(&mut self, tally: &Tally, p: Paint) -> Option<String> {
         let silent = self.told.elapsed();
         if silent < self.patience || self.active.is_empty() {
@@ -149,7 +163,8 @@ impl Progress {
         let text = match tally.progress() {
             Some((task, passed, hosts, behind)) if passed > 0 => {
                 let left = hosts - passed;
-                let behind = if left > behind.len() { format!("{left} hosts") } else { behind.join(", ") };
+                let behind =
+                    if left > behind.len() { format!("{left} hosts") } else { behind.join(", ") };
                 format!("{behind}  {task}")
             }
             _ => {
@@ -157,17 +172,28 @@ impl Progress {
                 let at_it = self.active.iter().filter(|(_, active)| active.task == slowest.task);
                 let mut hosts: Vec<&str> = at_it.map(|(host, _)| host.as_str()).collect();
                 hosts.sort_unstable();
-                let hosts = if hosts.len() > 3 { format!("{} hosts", hosts.len()) } else { hosts.join(", ") };
+                let hosts = if hosts.len() > 3 {
+                    format!("{} hosts", hosts.len())
+                } else {
+                    hosts.join(", ")
+                };
                 format!("{hosts}  {}", slowest.task)
             }
         };
-        Some(format!("{}  {text}  {}", p.cyan(&format!("{:>11}", "running")), p.dim(&format!("{}s so far", silent.as_secs()))))
+        Some(format!(
+            "{}  {text}  {}",
+            p.cyan(&format!("{:>11}", "running")),
+            p.dim(&format!("{}s so far", silent.as_secs()))
+        ))
     }
 }
 
 fn spinner(bars: &MultiProgress) -> ProgressBar {
     let style = ProgressStyle::with_template("{spinner} {prefix:.bold}  {wide_msg}  {elapsed}");
-    let bar = bars.add(ProgressBar::new_spinner().with_style(style.unwrap_or_else(|_| ProgressStyle::default_spinner())));
+    let bar = bars.add(
+        ProgressBar::new_spinner()
+            .with_style(style.unwrap_or_else(|_| ProgressStyle::default_spinner())),
+    );
     bar.enable_steady_tick(Duration::from_millis(120));
     bar
 }
@@ -187,10 +213,16 @@ mod tests {
         assert_eq!(progress.waits(&tally, p), None);
         progress.patience = Duration::ZERO;
         progress.end("b", &tally);
-        assert_eq!(progress.waits(&tally, p).as_deref(), Some("    running  a  Install  0s so far"));
+        assert_eq!(
+            progress.waits(&tally, p).as_deref(),
+            Some("    running  a  Install  0s so far")
+        );
         tally.begin(&["a", "b", "c"].map(str::to_owned));
         tally.pass("b", 1, "Install", None, false);
-        assert_eq!(progress.waits(&tally, p).as_deref(), Some("    running  a, c  Install  0s so far"));
+        assert_eq!(
+            progress.waits(&tally, p).as_deref(),
+            Some("    running  a, c  Install  0s so far")
+        );
         progress.spoke();
         assert_eq!(progress.waits(&tally, p), None);
     }

@@ -27,7 +27,8 @@ pub(super) struct Told {
 impl Told {
     /// Formats the result line for `hosts`: status, hosts, task, duration and details.
     pub(super) fn line(&self, hosts: &str) -> String {
-        let time = crate::report::paint::Paint::stderr().dim(&format!("{:.1}s", self.elapsed.as_secs_f64()));
+        let time = crate::report::paint::Paint::stderr()
+            .dim(&format!("{:.1}s", self.elapsed.as_secs_f64()));
         format!("{}  {hosts}  {}  {time}{}", self.mark, self.task, self.text)
     }
 }
@@ -57,10 +58,14 @@ pub(super) struct Tally {
 }
 
 impl Tally {
-    /// Resets the tally for a play on these hosts, and returns the lines still pending from the previous play.
+    /// Resets the tally for a play on these hosts, and returns the lines still pending from the
+    /// previous play.
     pub(super) fn begin(&mut self, hosts: &[String]) -> Vec<String> {
         let left = self.end();
-        *self = Tally { hosts: hosts.iter().map(|host| (host.clone(), 0)).collect(), ..Tally::default() };
+        *self = Tally {
+            hosts: hosts.iter().map(|host| (host.clone(), 0)).collect(),
+            ..Tally::default()
+        };
         left
     }
 
@@ -71,9 +76,16 @@ impl Tally {
         self.open.drain(..).flat_map(|(_, lines)| render_lines(lines)).collect()
     }
 
-    /// Records that a host has finished a task, with its result line if it has one; `leaves` means that it takes no further part. Returns
-    /// the lines of the tasks that all hosts have finished.
-    pub(super) fn pass(&mut self, host: &str, task: u32, name: &str, told: Option<Told>, leaves: bool) -> Vec<String> {
+    /// Records that a host has finished a task, with its result line if it has one; `leaves` means
+    /// that it takes no further part. Returns the lines of the tasks that all hosts have finished.
+    pub(super) fn pass(
+        &mut self,
+        host: &str,
+        task: u32,
+        name: &str,
+        told: Option<Told>,
+        leaves: bool,
+    ) -> Vec<String> {
         let next = self.told + self.open.len();
         let number = *self.numbers.entry(task).or_insert(next);
         if number == next {
@@ -101,7 +113,9 @@ impl Tally {
             self.behind.remove(host);
         }
         while self.behind.is_empty() && !self.open.is_empty() {
-            lines.extend(self.open.pop_front().into_iter().flat_map(|(_, lines)| render_lines(lines)));
+            lines.extend(
+                self.open.pop_front().into_iter().flat_map(|(_, lines)| render_lines(lines)),
+            );
             self.told += 1;
             self.update_behind();
         }
@@ -113,22 +127,28 @@ impl Tally {
         let told = self.told;
         self.behind = match self.open.is_empty() {
             true => HashSet::new(),
-            false => self.hosts.iter().filter(|(_, last)| **last <= told).map(|(host, _)| host.clone()).collect(),
+            false => self
+                .hosts
+                .iter()
+                .filter(|(_, last)| **last <= told)
+                .map(|(host, _)| host.clone())
+                .collect(),
         };
     }
 
-    /// Returns the oldest unprinted task's name, how many hosts have finished it, the number of hosts, and a few that have not finished it.
-    /// Returns `None` if no task is pending.
+    /// Returns the oldest unprinted task's name, how many hosts have finished it, the number of
+    /// hosts, and a few that have not finished it. Returns `None` if no task is pending.
     pub(super) fn progress(&self) -> Option<(&str, usize, usize, Vec<&str>)> {
         let (name, _) = self.open.front()?;
-        let mut behind: Vec<&str> = self.behind.iter().map(String::as_str).take(MAX_NAMED_HOSTS).collect();
+        let mut behind: Vec<&str> =
+            self.behind.iter().map(String::as_str).take(MAX_NAMED_HOSTS).collect();
         behind.sort_unstable();
         Some((name, self.hosts.len() - self.behind.len(), self.hosts.len(), behind))
     }
 }
 
-/// Adds a host's result to the line of hosts with the same status, task and message, or starts a new line. A line keeps the longest
-/// duration.
+/// Adds a host's result to the line of hosts with the same status, task and message, or starts a
+/// new line. A line keeps the longest duration.
 fn add(lines: &mut Lines, host: &str, told: Told) {
     let key = (told.mark.clone(), told.task.clone(), common(&told.text, host));
     let line = lines.entry(key).or_insert_with(|| Line { hosts: Vec::new(), told: told.clone() });
@@ -151,11 +171,21 @@ fn render_lines(lines: Lines) -> Vec<String> {
     let line = |Line { mut hosts, told }: Line| {
         let count = hosts.len();
         hosts.sort_by(|a, b| compare_host_names(a, b));
-        told.line(&if count > MAX_NAMED_HOSTS { format!("{count} hosts") } else { hosts.join(", ") })
+        told.line(&if count > MAX_NAMED_HOSTS {
+            format!("{count} hosts")
+        } else {
+            hosts.join(", ")
+        })
     };
     let mut lines: Vec<Line> = lines.into_values().collect();
     // Sort for stable output, since hosts finish in any order.
-    lines.sort_by(|a, b| (a.told.troubled, &a.told.mark, &a.told.text).cmp(&(b.told.troubled, &b.told.mark, &b.told.text)));
+    lines.sort_by(|a, b| {
+        (a.told.troubled, &a.told.mark, &a.told.text).cmp(&(
+            b.told.troubled,
+            &b.told.mark,
+            &b.told.text,
+        ))
+    });
     lines.into_iter().map(line).collect()
 }
 
@@ -164,7 +194,13 @@ mod tests {
     use super::*;
 
     fn told(mark: &str, text: &str) -> Option<Told> {
-        Some(Told { troubled: mark == "failed", mark: mark.into(), task: "Copy".into(), text: text.into(), elapsed: Duration::ZERO })
+        Some(Told {
+            troubled: mark == "failed",
+            mark: mark.into(),
+            task: "Copy".into(),
+            text: text.into(),
+            elapsed: Duration::ZERO,
+        })
     }
 
     fn hosts(count: usize) -> Vec<String> {
@@ -176,13 +212,19 @@ mod tests {
         let mut tally = Tally::default();
         assert_eq!(tally.begin(&hosts(5)), Vec::<String>::new());
         for host in ["h5", "h1", "h3", "h2"] {
-            assert_eq!(tally.pass(host, 7, "Copy", told("changed", ""), false), Vec::<String>::new());
+            assert_eq!(
+                tally.pass(host, 7, "Copy", told("changed", ""), false),
+                Vec::<String>::new()
+            );
         }
         assert_eq!(tally.progress(), Some(("Copy", 4, 5, vec!["h4"])));
         // A host that is ahead does not delay the others.
         assert_eq!(tally.pass("h1", 8, "Next", None, false), Vec::<String>::new());
         let lines = tally.pass("h4", 7, "Copy", told("failed", "\nh4 has no room"), true);
-        assert_eq!(lines, ["changed  4 hosts  Copy  0.0s", "failed  h4  Copy  0.0s\nh4 has no room"]);
+        assert_eq!(
+            lines,
+            ["changed  4 hosts  Copy  0.0s", "failed  h4  Copy  0.0s\nh4 has no room"]
+        );
         assert_eq!(tally.progress(), Some(("Next", 1, 4, vec!["h2", "h3", "h5"])));
     }
 
@@ -191,7 +233,10 @@ mod tests {
         let mut tally = Tally::default();
         tally.begin(&hosts(2));
         assert_eq!(tally.pass("h1", 1, "Copy", told("changed", ""), false), Vec::<String>::new());
-        assert_eq!(tally.pass("h2", 2, "Later", told("changed", ""), false), ["changed  h1  Copy  0.0s"]);
+        assert_eq!(
+            tally.pass("h2", 2, "Later", told("changed", ""), false),
+            ["changed  h1  Copy  0.0s"]
+        );
         // A late result is still printed.
         assert_eq!(tally.pass("h2", 1, "Copy", told("ok", ""), false), ["ok  h2  Copy  0.0s"]);
         assert_eq!(tally.end(), ["changed  h2  Copy  0.0s"]);
@@ -202,7 +247,10 @@ mod tests {
     fn one_host_is_told_at_once() {
         let mut tally = Tally::default();
         tally.begin(&hosts(1));
-        assert_eq!(tally.pass("h1", 1, "Copy", told("changed", ""), false), ["changed  h1  Copy  0.0s"]);
+        assert_eq!(
+            tally.pass("h1", 1, "Copy", told("changed", ""), false),
+            ["changed  h1  Copy  0.0s"]
+        );
         assert_eq!(tally.pass("h1", 2, "Copy", None, false), Vec::<String>::new());
     }
 }

@@ -26,8 +26,8 @@ pub(crate) struct Certainty<'a> {
 }
 
 impl<'a> Certainty<'a> {
-    /// Counts a plan's known and unknown entries, and traces each unknown one to the task that causes it. Task locations are relative to
-    /// `folder`.
+    /// Counts a plan's known and unknown entries, and traces each unknown one to the task that
+    /// causes it. Task locations are relative to `folder`.
     pub(crate) fn of(plan: &'a Plan, folder: &str) -> Certainty<'a> {
         let mut counts: IndexMap<Source<'a>, usize> = IndexMap::new();
         let mut decided = HashMap::new();
@@ -35,7 +35,11 @@ impl<'a> Certainty<'a> {
             let mut earlier = EarlierEffects::default();
             for (task, row) in plan.of_host(host) {
                 let own = Source::of(task, folder);
-                let source = if row.is_unknown() { row.reason.as_deref().and_then(|why| earlier.named(why)).unwrap_or(own) } else { own };
+                let source = if row.is_unknown() {
+                    row.reason.as_deref().and_then(|why| earlier.named(why)).unwrap_or(own)
+                } else {
+                    own
+                };
                 if row.is_unknown() {
                     *counts.entry(source).or_default() += 1;
                     decided.insert(std::ptr::from_ref(row), source);
@@ -46,40 +50,65 @@ impl<'a> Certainty<'a> {
         let mut deciding: Vec<_> = counts.into_iter().collect();
         deciding.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
         let totals = plan.totals();
-        let rows = plan.plays.iter().flat_map(|play| &play.tasks).flat_map(|task| task.hosts.values());
+        let rows =
+            plan.plays.iter().flat_map(|play| &play.tasks).flat_map(|task| task.hosts.values());
         let tentative: usize = rows.filter(|row| !row.is_unknown()).map(count_tentative).sum();
         let known = totals.create + totals.update + totals.delete + totals.run - tentative;
         Certainty { known, open: totals.unknown, tentative, deciding, decided }
     }
 
-    /// Returns the earlier task that makes this row unknown until apply, or `None` if the row is known or `task` itself is the cause.
+    /// Returns the earlier task that makes this row unknown until apply, or `None` if the row is
+    /// known or `task` itself is the cause.
     pub(crate) fn decides(&self, task: Source<'a>, row: &Row) -> Option<Source<'a>> {
         self.decided.get(&std::ptr::from_ref(row)).copied().filter(|source| *source != task)
     }
 
-    /// Returns a sentence on the share of certain entries, and a line for each task that causes the most unknowns, named by `source`.
-    /// Returns `None` if the whole plan is certain.
-    pub(crate) fn told(&self, source: impl Fn(Source<'a>) -> String) -> Option<(String, Vec<String>)> {
+    /// Returns a sentence on the share of certain entries, and a line for each task that causes the
+    /// most unknowns, named by `source`. Returns `None` if the whole plan is certain.
+    pub(crate) fn told(
+        &self,
+        source: impl Fn(Source<'a>) -> String,
+    ) -> Option<(String, Vec<String>)> {
         let Certainty { known, open, tentative, deciding, .. } = self;
         let all = known + open + tentative;
-        let line = |(task, count): &(Source<'a>, usize)| format!("{} decides {count} of {open}", source(*task));
+        let line = |(task, count): &(Source<'a>, usize)| {
+            format!("{} decides {count} of {open}", source(*task))
+        };
         let mut lines: Vec<String> = deciding.iter().take(MAX_LISTED_CAUSES).map(line).collect();
         let others = deciding.get(MAX_LISTED_CAUSES..).unwrap_or_default();
         if !others.is_empty() {
             let count: usize = others.iter().map(|(_, count)| count).sum();
-            lines.push(format!("{} more task{} {count} of {open}", others.len(), if others.len() == 1 { " decides" } else { "s decide" }));
+            lines.push(format!(
+                "{} more task{} {count} of {open}",
+                others.len(),
+                if others.len() == 1 { " decides" } else { "s decide" }
+            ));
         }
-        let may_be_done = if *tentative > 0 { format!("; {tentative} may already be done by then") } else { String::new() };
-        (*known < all).then(|| (format!("{known} of {all} entries are certain ({} %){may_be_done}.", known * 100 / all), lines))
+        let may_be_done = if *tentative > 0 {
+            format!("; {tentative} may already be done by then")
+        } else {
+            String::new()
+        };
+        (*known < all).then(|| {
+            (
+                format!(
+                    "{known} of {all} entries are certain ({} %){may_be_done}.",
+                    known * 100 / all
+                ),
+                lines,
+            )
+        })
     }
 }
 
-/// Counts the entries of a row that carry a note that they may already be done. Consecutive changes to one resource are one entry, as in
-/// `Plan::totals`.
+/// Counts the entries of a row that carry a note that they may already be done. Consecutive changes
+/// to one resource are one entry, as in `Plan::totals`.
 fn count_tentative(row: &Row) -> usize {
-    let is_same_entry =
-        |a: &PlannedChange, b: &PlannedChange| a.action != Action::Run && (a.action, &a.kind, &a.name) == (b.action, &b.kind, &b.name);
-    let is_tentative = |change: &PlannedChange| change.brought_by.is_some() || change.doubt().is_some();
+    let is_same_entry = |a: &PlannedChange, b: &PlannedChange| {
+        a.action != Action::Run && (a.action, &a.kind, &a.name) == (b.action, &b.kind, &b.name)
+    };
+    let is_tentative =
+        |change: &PlannedChange| change.brought_by.is_some() || change.doubt().is_some();
     row.changes.chunk_by(is_same_entry).filter(|entry| entry.iter().any(is_tentative)).count()
 }
 
@@ -93,7 +122,8 @@ struct EarlierEffects<'a> {
 }
 
 impl<'a> EarlierEffects<'a> {
-    /// Records `source` as the origin of the task's registered variable, installed packages and commands.
+    /// Records `source` as the origin of the task's registered variable, installed packages and
+    /// commands.
     fn add(&mut self, task: &'a PlannedTask, row: &'a Row, source: Source<'a>) {
         if let Some(name) = &task.register {
             self.results.insert(name, source);
@@ -108,14 +138,16 @@ impl<'a> EarlierEffects<'a> {
         }
     }
 
-    /// Returns the task behind the registered variable, package or command that the reason `why` mentions, if any.
+    /// Returns the task behind the registered variable, package or command that the reason `why`
+    /// mentions, if any.
     fn named(&self, why: &str) -> Option<Source<'a>> {
         let after = |word: &str| why.rsplit_once(word).map(|(_, rest)| rest);
-        let result = after("depends on ")
-            .or_else(|| after("depend on "))
-            .map(|rest| rest.split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap_or_default());
+        let result = after("depends on ").or_else(|| after("depend on ")).map(|rest| {
+            rest.split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap_or_default()
+        });
         let package = after("package ").and_then(|rest| rest.split_whitespace().next());
-        let command = after(" by `").and_then(|rest| rest.rsplit_once('`')).map(|(command, _)| command);
+        let command =
+            after(" by `").and_then(|rest| rest.rsplit_once('`')).map(|(command, _)| command);
         let found = [(result, &self.results), (package, &self.packages), (command, &self.commands)];
         found.into_iter().find_map(|(name, of)| of.get(name?).copied())
     }
@@ -127,7 +159,13 @@ mod tests {
     use crate::event::{Changed, Status};
     use crate::plan::PlannedPlay;
 
-    fn task(name: &str, register: Option<&str>, status: Status, reason: &str, changes: &[(Action, &str, &str)]) -> PlannedTask {
+    fn task(
+        name: &str,
+        register: Option<&str>,
+        status: Status,
+        reason: &str,
+        changes: &[(Action, &str, &str)],
+    ) -> PlannedTask {
         let change = |(action, kind, name): &(Action, &str, &str)| PlannedChange {
             action: *action,
             kind: (*kind).into(),
@@ -162,19 +200,29 @@ mod tests {
             task("Ask", Some("answer"), Status::Ok, "", &[(Action::Run, "command", "curl `x`")]),
             task("Install", None, Status::Ok, "", &[(Action::Create, "package", "nginx")]),
             open("Write it", Some("written"), "runs for items that depend on answer.stdout"),
-            open("Look at what was written", None, "may run: its condition depends on written.changed"),
+            open(
+                "Look at what was written",
+                None,
+                "may run: its condition depends on written.changed",
+            ),
             open("Edit", None, "/etc/x may be made by the package nginx or one that it needs"),
             open("Change", None, "/srv may be made by `curl `x``"),
             open("Send", None, "the answer to POST http://example.org"),
         ];
-        let play = PlannedPlay { hosts: vec!["a".into(), "b".into()], tasks, ..PlannedPlay::default() };
+        let play =
+            PlannedPlay { hosts: vec!["a".into(), "b".into()], tasks, ..PlannedPlay::default() };
         let plan = Plan { plays: vec![play], ..Plan::default() };
-        let told = Certainty::of(&plan, "").told(|task| format!("`{}` ({})", task.name, task.place));
+        let told =
+            Certainty::of(&plan, "").told(|task| format!("`{}` ({})", task.name, task.place));
         let (certain, deciding) = told.unwrap();
         assert_eq!(certain, "4 of 14 entries are certain (28 %).");
         assert_eq!(
             deciding,
-            ["`Ask` (site.yaml:3) decides 6 of 10", "`Install` (site.yaml:7) decides 2 of 10", "`Send` (site.yaml:4) decides 2 of 10"]
+            [
+                "`Ask` (site.yaml:3) decides 6 of 10",
+                "`Install` (site.yaml:7) decides 2 of 10",
+                "`Send` (site.yaml:4) decides 2 of 10"
+            ]
         );
     }
 }

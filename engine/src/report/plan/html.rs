@@ -42,13 +42,20 @@ impl Page<'_> {
             Some(_) => done(&summary(self.plan)),
         };
         let outline = Outline::of(self.plan);
-        let certain = outline.certainty.told(|task| format!("{} ({})", task.name, task.place)).map(|(certain, deciding)| {
-            let items: String = deciding.iter().map(|line| format!("<li>{}</li>", html(line))).collect();
-            format!("<details id=\"certain\" open><summary>{}</summary><ul>{items}</ul></details>", html(&certain))
-        });
+        let certain = outline.certainty.told(|task| format!("{} ({})", task.name, task.place)).map(
+            |(certain, deciding)| {
+                let items: String =
+                    deciding.iter().map(|line| format!("<li>{}</li>", html(line))).collect();
+                format!(
+                    "<details id=\"certain\" open><summary>{}</summary><ul>{items}</ul></details>",
+                    html(&certain)
+                )
+            },
+        );
         let mut environment = Environment::empty();
         environment.set_auto_escape_callback(|_| minijinja::AutoEscape::None);
-        let graph = self.graph.as_ref().map(|svg| format!("<template id=\"drawing\">{svg}</template>"));
+        let graph =
+            self.graph.as_ref().map(|svg| format!("<template id=\"drawing\">{svg}</template>"));
         let page = environment.render_str(
             PAGE,
             context! {
@@ -75,12 +82,21 @@ fn rollout(rollout: &Rollout) -> String {
     let Rollout { waves, rule, .. } = rollout;
     let hosts: String = waves.iter().map(|hosts| format!("<li>{}</li>", html(hosts))).collect();
     let (title, rule) = (html(&rollout.title()), html(rule));
-    format!("<details class=\"waves\" open><summary>{title}</summary><ol>{hosts}</ol><p class=\"quiet\">{rule}</p></details>\n")
+    format!(
+        "<details class=\"waves\" open><summary>{title}</summary><ol>{hosts}</ol><p class=\"quiet\">{rule}</p></details>\n"
+    )
 }
 
-/// Rewrites a plan's summary for a finished apply: `Plan:` becomes `Applied:`, `to create` becomes `created`, and so on.
+/// Rewrites a plan's summary for a finished apply: `Plan:` becomes `Applied:`, `to create` becomes
+/// `created`, and so on.
 fn done(summary: &str) -> String {
-    let words = [("Plan:", "Applied:"), ("to create", "created"), ("to change", "changed"), ("to remove", "removed"), ("to run", "run")];
+    let words = [
+        ("Plan:", "Applied:"),
+        ("to create", "created"),
+        ("to change", "changed"),
+        ("to remove", "removed"),
+        ("to run", "run"),
+    ];
     words.iter().fold(summary.to_string(), |text, (planned, done)| text.replace(planned, done))
 }
 
@@ -108,9 +124,18 @@ mod tests {
             partial: None,
             seal: None,
         };
-        let fields = vec![field("content", format!("@@ -1 +1 @@\n-a\n+{HOSTILE}\n")), field("mode", String::new())];
-        let change =
-            PlannedChange { action: Action::Update, kind: HOSTILE.into(), name: HOSTILE.into(), fields, needed: false, brought_by: None };
+        let fields = vec![
+            field("content", format!("@@ -1 +1 @@\n-a\n+{HOSTILE}\n")),
+            field("mode", String::new()),
+        ];
+        let change = PlannedChange {
+            action: Action::Update,
+            kind: HOSTILE.into(),
+            name: HOSTILE.into(),
+            fields,
+            needed: false,
+            brought_by: None,
+        };
         let row = Row {
             status: Status::Ok,
             changed: Changed::Yes,
@@ -141,13 +166,22 @@ mod tests {
     #[test]
     fn nothing_that_comes_from_hosts_can_run() {
         let plan = plan();
-        let page = Page { plan: &plan, about: HOSTILE.into(), graph: None, timeline: None }.render();
+        let page =
+            Page { plan: &plan, about: HOSTILE.into(), graph: None, timeline: None }.render();
         assert_eq!(page.matches("<script").count(), 2, "its data and its own");
         assert_eq!(page.matches("</script").count(), 2);
-        let block = page.split("id=\"data\">").nth(1).and_then(|rest| rest.split("</script>").next()).unwrap();
+        let block = page
+            .split("id=\"data\">")
+            .nth(1)
+            .and_then(|rest| rest.split("</script>").next())
+            .unwrap();
         assert!(!block.contains(['<', '>', '&', '\u{2028}']));
         let data: serde_json::Value = serde_json::from_str(block).unwrap();
-        assert_eq!(data["hosts"][0].as_str().map(crate::report::legible::original).as_deref(), Some(HOSTILE), "and yet it is all there");
+        assert_eq!(
+            data["hosts"][0].as_str().map(crate::report::legible::original).as_deref(),
+            Some(HOSTILE),
+            "and yet it is all there"
+        );
         assert_eq!(data["unchanged"], "quiet");
         assert!(page.contains(&format!("script-src 'sha256-{}'", digest(SCRIPT))));
     }
@@ -155,8 +189,18 @@ mod tests {
     #[test]
     fn the_page_names_no_address() {
         let own = format!("{PAGE}{STYLE}{}", SCRIPT.replace("http://www.w3.org/2000/svg", ""));
-        for word in ["http:", "https:", "//cdn", "@import", "url(", "fetch(", "XMLHttpRequest", "innerHTML", "insertAdjacentHTML", "eval("]
-        {
+        for word in [
+            "http:",
+            "https:",
+            "//cdn",
+            "@import",
+            "url(",
+            "fetch(",
+            "XMLHttpRequest",
+            "innerHTML",
+            "insertAdjacentHTML",
+            "eval(",
+        ] {
             assert!(!own.contains(word), "{word}");
         }
     }

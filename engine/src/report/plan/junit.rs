@@ -12,19 +12,28 @@ use std::fmt::Write;
 
 /// Renders the plan as XML.
 pub fn render(plan: &Plan) -> String {
-    let mut out = String::from("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"engine plan\">\n");
+    let mut out = String::from(
+        "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"engine plan\">\n",
+    );
     for play in &plan.plays {
         let rows = || play.tasks.iter().flat_map(|task| task.hosts.values());
         let (tests, failures) = (rows().count(), rows().filter(|row| row.failed).count());
         let skipped = rows().filter(|row| row.status == Status::Skipped).count();
         let name = xml(&play.name);
-        let _ = writeln!(out, "  <testsuite name=\"{name}\" tests=\"{tests}\" failures=\"{failures}\" skipped=\"{skipped}\">");
+        let _ = writeln!(
+            out,
+            "  <testsuite name=\"{name}\" tests=\"{tests}\" failures=\"{failures}\" skipped=\"{skipped}\">"
+        );
         for task in &play.tasks {
             for (host, row) in &task.hosts {
                 let (name, host, place) = (xml(&task.name), xml(host), xml(&task.place));
                 let _ = write!(out, "    <testcase name=\"{name} ({place})\" classname=\"{host}\"");
                 let inside = inside(row);
-                let _ = if inside.is_empty() { writeln!(out, "/>") } else { writeln!(out, ">{inside}</testcase>") };
+                let _ = if inside.is_empty() {
+                    writeln!(out, "/>")
+                } else {
+                    writeln!(out, ">{inside}</testcase>")
+                };
             }
         }
         out.push_str("  </testsuite>\n");
@@ -33,8 +42,8 @@ pub fn render(plan: &Plan) -> String {
     out
 }
 
-/// Returns the XML inside a row's `<testcase>`: a failure, a skip, or its changes as `<system-out>`. Is empty if there is nothing to
-/// report.
+/// Returns the XML inside a row's `<testcase>`: a failure, a skip, or its changes as
+/// `<system-out>`. Is empty if there is nothing to report.
 fn inside(row: &Row) -> String {
     let reason = xml(row.reason.as_deref().unwrap_or_default());
     if row.failed {
@@ -50,7 +59,11 @@ fn inside(row: &Row) -> String {
     if row.is_unknown() {
         said.push(format!("known after apply: {reason}"));
     }
-    if said.is_empty() { String::new() } else { format!("<system-out>{}</system-out>", said.join("\n")) }
+    if said.is_empty() {
+        String::new()
+    } else {
+        format!("<system-out>{}</system-out>", said.join("\n"))
+    }
 }
 
 /// Describes a change as XML-escaped text, such as `create file /etc/motd`.
@@ -105,7 +118,13 @@ mod tests {
             hosts: hosts.into_iter().map(|(host, row)| (host.to_string(), row)).collect(),
         };
         let plan = Plan {
-            plays: vec![PlannedPlay { name: "Web".into(), hosts: Vec::new(), tasks: vec![task], undeclared: false, wave: None }],
+            plays: vec![PlannedPlay {
+                name: "Web".into(),
+                hosts: Vec::new(),
+                tasks: vec![task],
+                undeclared: false,
+                wave: None,
+            }],
             ..Plan::default()
         };
         insta::assert_snapshot!(render(&plan), @r#"

@@ -47,18 +47,31 @@ pub fn render(plan: &Plan, most: usize) -> String {
         }
     }
     let body = |section| {
-        outline::grouped(all.told_in(section)).iter().enumerate().map(|(at, (group, told))| render_group(at, *group, told)).collect()
+        outline::grouped(all.told_in(section))
+            .iter()
+            .enumerate()
+            .map(|(at, (group, told))| render_group(at, *group, told))
+            .collect()
     };
-    let sections: Vec<Section> = all.sections.iter().map(|section| Section::new(&section.hosts, body(section))).collect();
-    let own_names = sections.iter().any(|section| section.body.contains(OWN_NAME) || section.body.contains(&words(OWN_NAME)));
-    let own_names = own_names.then(|| format!("\n{} stands for the name of each host\n", code(OWN_NAME)));
-    let notes: String = own_names.into_iter().chain(outline.notes().map(|note| format!("\n{}\n", words(&note)))).collect();
+    let sections: Vec<Section> =
+        all.sections.iter().map(|section| Section::new(&section.hosts, body(section))).collect();
+    let own_names = sections
+        .iter()
+        .any(|section| section.body.contains(OWN_NAME) || section.body.contains(&words(OWN_NAME)));
+    let own_names =
+        own_names.then(|| format!("\n{} stands for the name of each host\n", code(OWN_NAME)));
+    let notes: String = own_names
+        .into_iter()
+        .chain(outline.notes().map(|note| format!("\n{}\n", words(&note))))
+        .collect();
     let tail = match all.silent.is_empty() {
         true => notes,
         false => format!("{notes}\nNo changes: {}\n", words(&ranges(&all.silent))),
     };
     // Reserve space for the headings, then fill the rest with details in order.
-    let mut left = most.saturating_sub(head.len() + tail.len() + sections.iter().map(Section::least).sum::<usize>());
+    let mut left = most.saturating_sub(
+        head.len() + tail.len() + sections.iter().map(Section::least).sum::<usize>(),
+    );
     // Failures and removals get space first, whichever section they are in.
     let mut reserve = |section: &Section| {
         let own = section.alarming().min(left);
@@ -70,7 +83,11 @@ pub fn render(plan: &Plan, most: usize) -> String {
     for (section, reserved) in sections.iter().zip(reserved) {
         let body = section.body_within(left + reserved);
         left = (left + reserved).saturating_sub(body.len());
-        let _ = write!(out, "\n<details><summary>{}</summary>\n\n{body}\n\n</details>\n", section.title);
+        let _ = write!(
+            out,
+            "\n<details><summary>{}</summary>\n\n{body}\n\n</details>\n",
+            section.title
+        );
     }
     out.push_str(&tail);
     out
@@ -88,7 +105,8 @@ const MAX_OMISSION_NOTE_BYTES: usize = 60;
 
 impl Section {
     fn new(hosts: &[&str], body: String) -> Section {
-        let count = if hosts.len() > 1 { format!(" ({} hosts)", hosts.len()) } else { String::new() };
+        let count =
+            if hosts.len() > 1 { format!(" ({} hosts)", hosts.len()) } else { String::new() };
         Section { title: format!("<b>{}</b>{count}", within_html(&ranges(hosts))), body }
     }
 
@@ -99,11 +117,15 @@ impl Section {
 
     /// Returns the size in bytes of the section's failures and removals.
     fn alarming(&self) -> usize {
-        resources(&self.body).into_iter().filter(|resource| fails_or_removes(resource)).map(str::len).sum()
+        resources(&self.body)
+            .into_iter()
+            .filter(|resource| fails_or_removes(resource))
+            .map(str::len)
+            .sum()
     }
 
-    /// Returns the section's body cut to `left` bytes of whole resources, plus a note on how many are left out. Failures and removals are
-    /// kept first.
+    /// Returns the section's body cut to `left` bytes of whole resources, plus a note on how many
+    /// are left out. Failures and removals are kept first.
     fn body_within(&self, left: usize) -> String {
         let room = left + MAX_OMISSION_NOTE_BYTES.min(self.body.len());
         if self.body.len() <= room {
@@ -113,13 +135,22 @@ impl Section {
         let mut chosen = vec![false; resources.len()];
         let mut room = room.saturating_sub(MAX_OMISSION_NOTE_BYTES);
         for first in [true, false] {
-            for (at, resource) in resources.iter().enumerate().filter(|(_, resource)| fails_or_removes(resource) == first) {
+            for (at, resource) in resources
+                .iter()
+                .enumerate()
+                .filter(|(_, resource)| fails_or_removes(resource) == first)
+            {
                 let Some(left) = room.checked_sub(resource.len()) else { break };
                 (room, chosen[at]) = (left, true);
             }
         }
         let count = chosen.iter().filter(|chosen| **chosen).count();
-        let mut shown: String = resources.iter().zip(&chosen).filter(|(_, chosen)| **chosen).map(|(resource, _)| *resource).collect();
+        let mut shown: String = resources
+            .iter()
+            .zip(&chosen)
+            .filter(|(_, chosen)| **chosen)
+            .map(|(resource, _)| *resource)
+            .collect();
         let _ = write!(shown, "… and {} more, left out here", resources.len() - count);
         shown
     }
@@ -149,7 +180,8 @@ fn resources(body: &str) -> Vec<&str> {
     parts
 }
 
-/// Renders a group of tasks (of a role, undeclared, or unknown for one reason) under its heading. `at` is the group's index in its section.
+/// Renders a group of tasks (of a role, undeclared, or unknown for one reason) under its heading.
+/// `at` is the group's index in its section.
 fn render_group(at: usize, group: Group<'_>, told: &[&TaskSummary<'_>]) -> String {
     let mut heading = match group {
         Group::Play if at == 0 => String::new(),
@@ -158,7 +190,9 @@ fn render_group(at: usize, group: Group<'_>, told: &[&TaskSummary<'_>]) -> Strin
         Group::Undeclared => "**No longer declared:**".to_owned(),
         Group::Open("", _) => "**Known after apply:**".to_owned(),
         Group::Open(why, None) => format!("**Known after apply:** {}", words(why)),
-        Group::Open(why, Some(task)) => format!("**Known after apply:** {} — {}", words(why), from(task)),
+        Group::Open(why, Some(task)) => {
+            format!("**Known after apply:** {} — {}", words(why), from(task))
+        }
     };
     if matches!(group, Group::Open(..)) {
         return told.iter().fold(heading + "\n", |out, one| out + &one.said) + "\n";
@@ -181,7 +215,12 @@ fn from(task: Source<'_>) -> String {
 }
 
 /// Renders a task's failure and changes on one host as Markdown list items.
-fn render_task(outline: &Outline<'_>, told: &TaskSummary<'_>, task: &PlannedTask, row: &Row) -> String {
+fn render_task(
+    outline: &Outline<'_>,
+    told: &TaskSummary<'_>,
+    task: &PlannedTask,
+    row: &Row,
+) -> String {
     let mut out = String::new();
     let reason = row.reason.as_deref().unwrap_or_default();
     if row.failed || row.is_forgiven() && !reason.is_empty() {
@@ -192,7 +231,8 @@ fn render_task(outline: &Outline<'_>, told: &TaskSummary<'_>, task: &PlannedTask
         return out;
     }
     // Unknown results have no task heading, so the task is appended to their first line.
-    let mut from = if row.is_unknown() { format!(" — {}", from(told.task)) } else { String::new() };
+    let mut from =
+        if row.is_unknown() { format!(" — {}", from(told.task)) } else { String::new() };
     if row.is_unknown() && row.changes.is_empty() {
         let about = outline::split(reason).0;
         let about = if about.is_empty() { String::new() } else { format!(" {}", code(about)) };
@@ -202,9 +242,17 @@ fn render_task(outline: &Outline<'_>, told: &TaskSummary<'_>, task: &PlannedTask
         match entry {
             Entry::Change(change) => resource(&mut out, outline, change, row, &from),
             Entry::Packages(action, packages, needed) => {
-                let names: Vec<String> = packages.iter().map(|package| code(&outline::package(package))).collect();
-                let needed = outline::needed(packages.len(), needed).map(|needed| format!(", {needed}")).unwrap_or_default();
-                let _ = writeln!(out, "- {}package {}{needed}{from}", verb(action, row), names.join(", "));
+                let names: Vec<String> =
+                    packages.iter().map(|package| code(&outline::package(package))).collect();
+                let needed = outline::needed(packages.len(), needed)
+                    .map(|needed| format!(", {needed}"))
+                    .unwrap_or_default();
+                let _ = writeln!(
+                    out,
+                    "- {}package {}{needed}{from}",
+                    verb(action, row),
+                    names.join(", ")
+                );
             }
             Entry::More(rest) => drop(writeln!(out, "- {}", words(&rest))),
         }
@@ -224,8 +272,15 @@ fn verb(action: Action, row: &Row) -> &'static str {
     }
 }
 
-/// Appends one change as a Markdown list item with its attributes and diffs. `from` is text for the end of its first line.
-fn resource(out: &mut String, outline: &Outline<'_>, change: &PlannedChange, row: &Row, from: &str) {
+/// Appends one change as a Markdown list item with its attributes and diffs. `from` is text for the
+/// end of its first line.
+fn resource(
+    out: &mut String,
+    outline: &Outline<'_>,
+    change: &PlannedChange,
+    row: &Row,
+    from: &str,
+) {
     let (mut short, mut long, mut texts) = (Vec::new(), String::new(), String::new());
     for field in change.telling() {
         if let Some(text) = outline::text(field) {
@@ -233,20 +288,31 @@ fn resource(out: &mut String, outline: &Outline<'_>, change: &PlannedChange, row
             continue;
         }
         let (before, after) = outline::values(change.action, field);
-        let is_long = before.iter().chain([&after]).any(|value| value.chars().count() > outline::SHORT);
-        let value = before.map(|before| format!("{} → ", code(&before))).unwrap_or_default() + &code(&after);
+        let is_long =
+            before.iter().chain([&after]).any(|value| value.chars().count() > outline::SHORT);
+        let value = before.map(|before| format!("{} → ", code(&before))).unwrap_or_default()
+            + &code(&after);
         match is_long {
             true => drop(writeln!(long, "  - {} {value}", words(&field.name))),
             false => short.push(format!("{} {value}", words(&field.name))),
         }
     }
     let script = outline::script(change).map(|script| fenced("", script));
-    let name = if script.is_some() || change.name.is_empty() { String::new() } else { format!(" {}", code(&change.name)) };
+    let name = if script.is_some() || change.name.is_empty() {
+        String::new()
+    } else {
+        format!(" {}", code(&change.name))
+    };
     let script = script.unwrap_or_default();
     let short = if short.is_empty() { String::new() } else { format!(": {}", short.join(", ")) };
     let doubt = change.doubt().map(|doubt| format!(" ({doubt})")).unwrap_or_default();
     let note = outline.note(change).map(|note| format!(" {}", words(&note))).unwrap_or_default();
-    let _ = write!(out, "- {}{}{name}{doubt}{note}{short}{from}\n{script}{texts}{long}", verb(change.action, row), words(&change.kind));
+    let _ = write!(
+        out,
+        "- {}{}{name}{doubt}{note}{short}{from}\n{script}{texts}{long}",
+        verb(change.action, row),
+        words(&change.kind)
+    );
 }
 
 /// Joins host names, collapsing consecutively numbered names into inventory ranges such as
@@ -281,11 +347,14 @@ pub(crate) fn ranges(hosts: &[&str]) -> String {
 /// Splits a name around its last number: prefix, number and suffix.
 fn split_at_last_number(name: &str) -> Option<(&str, &str, &str)> {
     let end = name.rfind(|c: char| c.is_ascii_digit())? + 1;
-    let start = name[..end].rfind(|c: char| !c.is_ascii_digit()).map_or(0, |at| at + name[at..].chars().next().map_or(1, char::len_utf8));
+    let start = name[..end]
+        .rfind(|c: char| !c.is_ascii_digit())
+        .map_or(0, |at| at + name[at..].chars().next().map_or(1, char::len_utf8));
     Some((&name[..start], &name[start..end], &name[end..]))
 }
 
-/// Returns `Some` if `next` is the name `one` with its last number increased by one and the same zero padding.
+/// Returns `Some` if `next` is the name `one` with its last number increased by one and the same
+/// zero padding.
 fn is_successor(one: &str, next: &str) -> Option<()> {
     let (a, b) = (split_at_last_number(one)?, split_at_last_number(next)?);
     let (x, y): (u64, u64) = (a.1.parse().ok()?, b.1.parse().ok()?);
@@ -309,7 +378,14 @@ mod tests {
             partial: None,
             seal: None,
         };
-        let mode = PlannedField { name: "mode".into(), before: "0644".into(), after: "`x`".into(), diff: None, partial: None, seal: None };
+        let mode = PlannedField {
+            name: "mode".into(),
+            before: "0644".into(),
+            after: "`x`".into(),
+            diff: None,
+            partial: None,
+            seal: None,
+        };
         let change = PlannedChange {
             action: Action::Update,
             kind: "file".into(),
@@ -318,7 +394,14 @@ mod tests {
             needed: false,
             brought_by: None,
         };
-        let row = Row { status: Status::Ok, changed: Changed::Yes, failed: false, reason: None, delegate: None, changes: vec![change] };
+        let row = Row {
+            status: Status::Ok,
+            changed: Changed::Yes,
+            failed: false,
+            reason: None,
+            delegate: None,
+            changes: vec![change],
+        };
         let task = PlannedTask {
             name: "<b>Write*".into(),
             module: "copy".into(),
@@ -330,7 +413,16 @@ mod tests {
         };
         let silent = ["quiet".to_string()];
         let hosts = hosts.iter().chain(&silent).cloned().collect();
-        Plan { plays: vec![PlannedPlay { name: "p".into(), hosts, tasks: vec![task], undeclared: false, wave: None }], ..Plan::default() }
+        Plan {
+            plays: vec![PlannedPlay {
+                name: "p".into(),
+                hosts,
+                tasks: vec![task],
+                undeclared: false,
+                wave: None,
+            }],
+            ..Plan::default()
+        }
     }
 
     #[test]
@@ -358,7 +450,8 @@ mod tests {
 
     #[test]
     fn a_thousand_hosts_fit_into_a_comment_and_each_is_named() {
-        let hosts: Vec<String> = (0..1000).map(|n| format!("host-{}.example.org", n * 7 % 1000)).collect();
+        let hosts: Vec<String> =
+            (0..1000).map(|n| format!("host-{}.example.org", n * 7 % 1000)).collect();
         let text = render(&plan(&hosts, &format!("+{}\n", "x".repeat(1000)).repeat(70)), 65_000);
         assert!(text.len() <= 65_000, "{}", text.len());
         assert!(hosts.iter().all(|host| text.contains(host.as_str())));
@@ -370,11 +463,17 @@ mod tests {
         let mut plan = plan(&["a".to_owned()], &format!("+{}\n", "x".repeat(1000)).repeat(20));
         let task = plan.plays[0].tasks[0].clone();
         let mut gone = task.clone();
-        gone.hosts[0].changes[0] = PlannedChange { action: Action::Delete, fields: Vec::new(), ..gone.hosts[0].changes[0].clone() };
+        gone.hosts[0].changes[0] = PlannedChange {
+            action: Action::Delete,
+            fields: Vec::new(),
+            ..gone.hosts[0].changes[0].clone()
+        };
         plan.plays[0].tasks = [vec![task; 5], vec![gone]].concat();
         let text = render(&plan, 45_000);
         assert!(
-            text.contains("- **remove** file `/etc/x`") && text.contains("… and 3 more, left out here") && text.len() <= 45_000,
+            text.contains("- **remove** file `/etc/x`")
+                && text.contains("… and 3 more, left out here")
+                && text.len() <= 45_000,
             "{text}"
         );
     }

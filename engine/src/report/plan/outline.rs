@@ -81,7 +81,8 @@ pub(crate) struct Sections<'a, T> {
 }
 
 impl<'a, T: Hash + Eq> Sections<'a, T> {
-    /// Groups the entries of hosts into sections, one for each set of hosts that shares entries. Hosts without entries go to `silent`.
+    /// Groups the entries of hosts into sections, one for each set of hosts that shares entries.
+    /// Hosts without entries go to `silent`.
     pub(crate) fn of(hosts: impl IntoIterator<Item = (&'a str, Vec<T>)>) -> Sections<'a, T> {
         let (mut told, mut silent) = (IndexSet::new(), Vec::new());
         let mut shared: IndexMap<(usize, usize), Vec<&str>> = IndexMap::new();
@@ -99,8 +100,14 @@ impl<'a, T: Hash + Eq> Sections<'a, T> {
             }
         }
         let mut sections: IndexMap<Vec<&str>, Vec<usize>> = IndexMap::new();
-        shared.into_iter().for_each(|((number, _), hosts)| sections.entry(hosts).or_default().push(number));
-        Sections { told, sections: sections.into_iter().map(|(hosts, told)| Section { hosts, told }).collect(), silent }
+        shared
+            .into_iter()
+            .for_each(|((number, _), hosts)| sections.entry(hosts).or_default().push(number));
+        Sections {
+            told,
+            sections: sections.into_iter().map(|(hosts, told)| Section { hosts, told }).collect(),
+            silent,
+        }
     }
 
     /// Returns the entries of a section, in order.
@@ -126,18 +133,24 @@ impl<'a> Outline<'a> {
         Outline::from(plan, folder(plan))
     }
 
-    /// Prepares a plan for rendering with task locations unshortened, since its entries may come from several projects.
+    /// Prepares a plan for rendering with task locations unshortened, since its entries may come
+    /// from several projects.
     pub(crate) fn of_several(plan: &'a Plan) -> Outline<'a> {
         Outline::from(plan, "")
     }
 
     fn from(plan: &'a Plan, folder: &'a str) -> Outline<'a> {
-        let rows = plan.plays.iter().flat_map(|play| &play.tasks).flat_map(|task| task.hosts.values());
-        let bringing = rows.flat_map(|row| &row.changes).filter_map(|change| change.brought_by.as_deref()).collect();
+        let rows =
+            plan.plays.iter().flat_map(|play| &play.tasks).flat_map(|task| task.hosts.values());
+        let bringing = rows
+            .flat_map(|row| &row.changes)
+            .filter_map(|change| change.brought_by.as_deref())
+            .collect();
         Outline { plan, folder, certainty: Certainty::of(plan, folder), bringing }
     }
 
-    /// Returns the footnote mark, such as `[1]`, of a change that something else may make before its task does.
+    /// Returns the footnote mark, such as `[1]`, of a change that something else may make before
+    /// its task does.
     pub(crate) fn note(&self, change: &PlannedChange) -> Option<String> {
         let number = self.bringing.get_index_of(change.brought_by.as_deref()?)?;
         Some(format!("[{}]", number + 1))
@@ -145,8 +158,12 @@ impl<'a> Outline<'a> {
 
     /// Returns the footnotes that the marks of `note` refer to.
     pub(crate) fn notes(&self) -> impl Iterator<Item = String> {
-        let note =
-            |(number, by): (usize, &&str)| format!("[{}] {by} may do this already; apply then changes only what differs", number + 1);
+        let note = |(number, by): (usize, &&str)| {
+            format!(
+                "[{}] {by} may do this already; apply then changes only what differs",
+                number + 1
+            )
+        };
         self.bringing.iter().enumerate().map(note)
     }
 
@@ -155,25 +172,36 @@ impl<'a> Outline<'a> {
         Source::of(task, self.folder)
     }
 
-    /// Summarises each task that has something to report on each host, and groups the hosts that share summaries. `say` renders the changes
-    /// of one task on one host.
-    pub(crate) fn sections(&self, say: impl Fn(&TaskSummary<'a>, &'a PlannedTask, &'a Row) -> String) -> Sections<'a, TaskSummary<'a>> {
+    /// Summarises each task that has something to report on each host, and groups the hosts that
+    /// share summaries. `say` renders the changes of one task on one host.
+    pub(crate) fn sections(
+        &self,
+        say: impl Fn(&TaskSummary<'a>, &'a PlannedTask, &'a Row) -> String,
+    ) -> Sections<'a, TaskSummary<'a>> {
         let Outline { plan, folder, certainty, .. } = self;
         let of_row = |undeclared: bool, task: &'a PlannedTask, row: &'a Row| {
             let source = Source::of(task, folder);
             let group = match (undeclared, role(task).0) {
-                _ if row.is_unknown() => Group::Open(split(row.reason.as_deref().unwrap_or_default()).1, certainty.decides(source, row)),
+                _ if row.is_unknown() => Group::Open(
+                    split(row.reason.as_deref().unwrap_or_default()).1,
+                    certainty.decides(source, row),
+                ),
                 (true, _) => Group::Undeclared,
                 (false, Some(role)) => Group::Role(role),
                 (false, None) => Group::Play,
             };
-            let mut told = TaskSummary { group, task: source, failed: row.failed, said: String::new() };
+            let mut told =
+                TaskSummary { group, task: source, failed: row.failed, said: String::new() };
             told.said = say(&told, task, row);
             told
         };
         let of_host = |host| {
-            let rows = plan.plays_of(host).flat_map(|(undeclared, rows)| rows.into_iter().map(move |(task, row)| (undeclared, task, row)));
-            let rows = rows.filter(|(.., row)| row.says_anything() || row.is_forgiven() && row.reason.is_some());
+            let rows = plan.plays_of(host).flat_map(|(undeclared, rows)| {
+                rows.into_iter().map(move |(task, row)| (undeclared, task, row))
+            });
+            let rows = rows.filter(|(.., row)| {
+                row.says_anything() || row.is_forgiven() && row.reason.is_some()
+            });
             (host, rows.map(|(undeclared, task, row)| of_row(undeclared, task, row)).collect())
         };
         Sections::of(share_names(plan.hosts().into_iter().map(of_host)))
@@ -185,7 +213,9 @@ type SummaryIndices = (usize, Option<usize>);
 
 /// Replaces each host's name with `{{ inventory_hostname }}` if that lets more hosts share a
 /// summary.
-fn share_names<'a>(all: impl Iterator<Item = (&'a str, Vec<TaskSummary<'a>>)>) -> impl Iterator<Item = (&'a str, Vec<TaskSummary<'a>>)> {
+fn share_names<'a>(
+    all: impl Iterator<Item = (&'a str, Vec<TaskSummary<'a>>)>,
+) -> impl Iterator<Item = (&'a str, Vec<TaskSummary<'a>>)> {
     // Store each summary once with its host count, since there may be thousands of hosts.
     let mut texts: IndexMap<TaskSummary<'a>, usize> = IndexMap::new();
     let mut keep = |told: TaskSummary<'a>| {
@@ -196,21 +226,38 @@ fn share_names<'a>(all: impl Iterator<Item = (&'a str, Vec<TaskSummary<'a>>)>) -
     };
     let mut number = |host: &str, told: TaskSummary<'a>| {
         // In failures, such as for unreachable hosts, IP addresses are normalised too.
-        let said = if told.failed { Some(common(&told.said, host)) } else { without_name(&told.said, host) };
+        let said = if told.failed {
+            Some(common(&told.said, host))
+        } else {
+            without_name(&told.said, host)
+        };
         let named = said.map(|said| keep(TaskSummary { said, ..told }));
         (keep(told), named)
     };
-    let hosts: Vec<(&str, Vec<SummaryIndices>)> =
-        all.map(|(host, tasks)| (host, tasks.into_iter().map(|told| number(host, told)).collect())).collect();
+    let hosts: Vec<(&str, Vec<SummaryIndices>)> = all
+        .map(|(host, tasks)| (host, tasks.into_iter().map(|told| number(host, told)).collect()))
+        .collect();
     hosts.into_iter().map(move |(host, tasks)| {
-        let chosen = |(own, named): SummaryIndices| named.filter(|named| texts[*named] > texts[own]).unwrap_or(own);
-        (host, tasks.into_iter().filter_map(|task| texts.get_index(chosen(task)).map(|(told, _)| told.clone())).collect())
+        let chosen = |(own, named): SummaryIndices| {
+            named.filter(|named| texts[*named] > texts[own]).unwrap_or(own)
+        };
+        (
+            host,
+            tasks
+                .into_iter()
+                .filter_map(|task| texts.get_index(chosen(task)).map(|(told, _)| told.clone()))
+                .collect(),
+        )
     })
 }
 
-/// Groups task summaries under their headings: known ones in their order, then those known only after apply, by reason.
-pub(crate) fn grouped<'t, 'a>(told: Vec<&'t TaskSummary<'a>>) -> Vec<(Group<'a>, Vec<&'t TaskSummary<'a>>)> {
-    let (open, known): (Vec<_>, Vec<_>) = told.into_iter().partition(|told| matches!(told.group, Group::Open(..)));
+/// Groups task summaries under their headings: known ones in their order, then those known only
+/// after apply, by reason.
+pub(crate) fn grouped<'t, 'a>(
+    told: Vec<&'t TaskSummary<'a>>,
+) -> Vec<(Group<'a>, Vec<&'t TaskSummary<'a>>)> {
+    let (open, known): (Vec<_>, Vec<_>) =
+        told.into_iter().partition(|told| matches!(told.group, Group::Open(..)));
     let mut groups: Vec<(Group<'a>, Vec<&TaskSummary<'a>>)> = Vec::new();
     for one in known {
         match groups.last_mut().filter(|(group, _)| *group == one.group) {
@@ -253,8 +300,8 @@ fn folder(plan: &Plan) -> &str {
     common.filter(|folder| folder.len() > 1).unwrap_or_default()
 }
 
-/// Splits the reason why a result is unknown into its subject (such as a path; possibly empty) and the general cause that other rows may
-/// share.
+/// Splits the reason why a result is unknown into its subject (such as a path; possibly empty) and
+/// the general cause that other rows may share.
 pub(crate) fn split(reason: &str) -> (&str, &str) {
     if let Some(at) = reason.find(" may be made by ") {
         return (&reason[..at], &reason[at + 1..]);
@@ -274,18 +321,24 @@ pub(crate) enum Entry<'a> {
     More(String),
 }
 
-/// Arranges a task's changes on a host for display, with packages merged into one entry per action. Unless `all` is set, dependencies and
-/// very long lists of new resources are only counted.
+/// Arranges a task's changes on a host for display, with packages merged into one entry per action.
+/// Unless `all` is set, dependencies and very long lists of new resources are only counted.
 pub(crate) fn entries(changes: &[PlannedChange], all: bool) -> Vec<Entry<'_>> {
     let mut entries: Vec<Entry<'_>> = Vec::new();
     // Always show removals, updates and text content. A digest does not count as text.
-    let is_digest = |field: &PlannedField| matches!(field.before, Value::Null) && field.after.as_str().is_some_and(is_shown_digest);
+    let is_digest = |field: &PlannedField| {
+        matches!(field.before, Value::Null) && field.after.as_str().is_some_and(is_shown_digest)
+    };
     let is_text = |field: &PlannedField| text(field).is_some() && !is_digest(field);
-    let counts = |change: &PlannedChange| change.action == Action::Create && !change.fields.iter().any(is_text);
+    let counts = |change: &PlannedChange| {
+        change.action == Action::Create && !change.fields.iter().any(is_text)
+    };
     let (mut made, mut left) = (0, IndexMap::<&str, usize>::new());
     for change in changes {
         if is_package_version_change(change) {
-            let same = entries.iter().position(|entry| matches!(entry, Entry::Packages(action, ..) if *action == change.action));
+            let same = entries.iter().position(
+                |entry| matches!(entry, Entry::Packages(action, ..) if *action == change.action),
+            );
             let at = same.unwrap_or(entries.len());
             if same.is_none() {
                 entries.push(Entry::Packages(change.action, Vec::new(), 0));
@@ -303,8 +356,13 @@ pub(crate) fn entries(changes: &[PlannedChange], all: bool) -> Vec<Entry<'_>> {
         }
     }
     if !left.is_empty() {
-        let kinds: Vec<String> = left.iter().map(|(kind, count)| format!("+{count} {kind}")).collect();
-        entries.push(Entry::More(format!("… and {} more: {}", left.values().sum::<usize>(), kinds.join(", "))));
+        let kinds: Vec<String> =
+            left.iter().map(|(kind, count)| format!("+{count} {kind}")).collect();
+        entries.push(Entry::More(format!(
+            "… and {} more: {}",
+            left.values().sum::<usize>(),
+            kinds.join(", ")
+        )));
     }
     entries
 }
@@ -313,31 +371,38 @@ pub(crate) fn entries(changes: &[PlannedChange], all: bool) -> Vec<Entry<'_>> {
 /// own entries.
 fn is_package_version_change(change: &PlannedChange) -> bool {
     let version = || matches!(change.fields.as_slice(), [field] if field.name == "version");
-    change.kind == "package" && matches!(change.action, Action::Create | Action::Update) && version()
+    change.kind == "package"
+        && matches!(change.action, Action::Create | Action::Update)
+        && version()
 }
 
 /// Returns the script of a `Run` change if it has several lines. No other name is rendered on
 /// multiple lines.
 pub(crate) fn script(change: &PlannedChange) -> Option<&str> {
-    Some(change.name.as_str()).filter(|name| change.action == Action::Run && name.trim_end().contains('\n'))
+    Some(change.name.as_str())
+        .filter(|name| change.action == Action::Run && name.trim_end().contains('\n'))
 }
 
 /// Formats a package with its version.
 pub(crate) fn package(change: &PlannedChange) -> String {
-    let Some(PlannedField { before, after, .. }) = change.fields.first() else { return change.name.clone() };
+    let Some(PlannedField { before, after, .. }) = change.fields.first() else {
+        return change.name.clone();
+    };
     match change.action {
         Action::Update => format!("{} {before} -> {after}", change.name),
         _ => format!("{} {after}", change.name),
     }
 }
 
-/// Returns `with N it needs` (or `they need`) for the dependencies of a package entry, or `None` if there are none.
+/// Returns `with N it needs` (or `they need`) for the dependencies of a package entry, or `None` if
+/// there are none.
 pub(crate) fn needed(packages: usize, needed: usize) -> Option<String> {
-    (needed > 0).then(|| format!("with {needed} {}", if packages > 1 { "they need" } else { "it needs" }))
+    (needed > 0)
+        .then(|| format!("with {needed} {}", if packages > 1 { "they need" } else { "it needs" }))
 }
 
-/// Formats a field as (before, after). The first is `Some` only for an update with a known old value; for a deletion, the second is the old
-/// value.
+/// Formats a field as (before, after). The first is `Some` only for an update with a known old
+/// value; for a deletion, the second is the old value.
 pub(crate) fn values(action: Action, field: &PlannedField) -> (Option<String>, String) {
     let told = |value: &Value| match value {
         Value::Null => "(none)".to_owned(),
@@ -348,7 +413,9 @@ pub(crate) fn values(action: Action, field: &PlannedField) -> (Option<String>, S
     };
     match action {
         Action::Delete => (None, told(&field.before)),
-        Action::Update if !is_open(&field.before) => (Some(told(&field.before)), told(&field.after)),
+        Action::Update if !is_open(&field.before) => {
+            (Some(told(&field.before)), told(&field.after))
+        }
         _ => (None, told(&field.after)),
     }
 }
@@ -363,7 +430,9 @@ pub(crate) fn diff(field: &PlannedField) -> Option<Cow<'_, str>> {
     let is_long = |value: &Value| is_structure(value) && value.to_string().chars().count() > SHORT;
     let yaml = |value: &Value| match value {
         Value::Null => Some(String::new()),
-        value if is_structure(value) => serde_yaml::to_string(&serde_json::json!({&field.name: value.to_json()})).ok(),
+        value if is_structure(value) => {
+            serde_yaml::to_string(&serde_json::json!({&field.name: value.to_json()})).ok()
+        }
         _ => None,
     };
     let before = if is_open(&field.before) { &Value::Null } else { &field.before };
@@ -371,7 +440,9 @@ pub(crate) fn diff(field: &PlannedField) -> Option<Cow<'_, str>> {
         return None;
     }
     // If the rendered YAML is identical, fall back to showing the values.
-    Some(unified(&yaml(before)?, &yaml(&field.after)?)).filter(|diff| !diff.is_empty()).map(Cow::Owned)
+    Some(unified(&yaml(before)?, &yaml(&field.after)?))
+        .filter(|diff| !diff.is_empty())
+        .map(Cow::Owned)
 }
 
 /// Returns a field's diff, or a file's `content`, as `+` and `-` lines. Content that is added or
@@ -380,7 +451,8 @@ pub(crate) fn diff(field: &PlannedField) -> Option<Cow<'_, str>> {
 pub(crate) fn text(field: &PlannedField) -> Option<String> {
     if let Some(diff) = diff(field) {
         let (head, lines) = diff.split_once('\n').unwrap_or(("", &diff));
-        let is_whole = head.starts_with("@@ -0,0 ") || field.diff.is_none() && head.ends_with(" +0,0 @@");
+        let is_whole =
+            head.starts_with("@@ -0,0 ") || field.diff.is_none() && head.ends_with(" +0,0 @@");
         return Some(if is_whole { lines } else { &*diff }.to_owned());
     }
     let line = |sign: char, value: &Value| match value {
@@ -390,7 +462,11 @@ pub(crate) fn text(field: &PlannedField) -> Option<String> {
     };
     // Changes to lines of unknown content are described in words instead.
     let is_told = field.partial == Some(Partial::Lines);
-    if field.name != "content" || is_told || is_open(&field.after) || field.after.as_str() == Some(AS_DECLARED) {
+    if field.name != "content"
+        || is_told
+        || is_open(&field.after)
+        || field.after.as_str() == Some(AS_DECLARED)
+    {
         return None;
     }
     let before = if is_open(&field.before) { String::new() } else { line('-', &field.before)? };

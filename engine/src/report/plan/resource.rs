@@ -30,7 +30,8 @@ pub(super) struct Attributes {
 }
 
 impl Attributes {
-    /// Formats a change's fields as short attributes, long attributes and diff lines. `all` keeps the context lines of diffs.
+    /// Formats a change's fields as short attributes, long attributes and diff lines. `all` keeps
+    /// the context lines of diffs.
     fn of(change: &PlannedChange, all: bool) -> Attributes {
         let mut attributes = Attributes::default();
         for field in change.telling() {
@@ -46,18 +47,24 @@ impl Attributes {
                 continue;
             }
             let value = match outline::values(change.action, field) {
-                (Some(before), after) => format!("{} -> {}", legible::line(&before), legible::line(&after)),
+                (Some(before), after) => {
+                    format!("{} -> {}", legible::line(&before), legible::line(&after))
+                }
                 (None, after) => legible::line(&after).into_owned(),
             };
             // Combine owner and group as `owner:group`, like `chown`.
             let is_name = |text: &str| !text.contains([' ', ':']);
-            let owner = attributes.short.last_mut().filter(|last| last.strip_prefix("owner ").is_some_and(is_name));
+            let owner = attributes
+                .short
+                .last_mut()
+                .filter(|last| last.strip_prefix("owner ").is_some_and(is_name));
             if let Some(owner) = owner.filter(|_| name == "group" && is_name(&value)) {
                 owner.push_str(&format!(":{value}"));
                 continue;
             }
             let is_long = value.chars().count() > outline::SHORT;
-            if is_long { &mut attributes.long } else { &mut attributes.short }.push(format!("{name} {value}"));
+            if is_long { &mut attributes.long } else { &mut attributes.short }
+                .push(format!("{name} {value}"));
         }
         attributes
     }
@@ -69,8 +76,14 @@ impl Attributes {
     }
 }
 
-/// Appends a change to `lines`. It is merged into the last line if it concerns the same resource, or differs from it only by name.
-pub(super) fn add<'a>(lines: &mut Vec<ResourceLine<'a>>, change: &'a PlannedChange, notes: Vec<String>, all: bool) {
+/// Appends a change to `lines`. It is merged into the last line if it concerns the same resource,
+/// or differs from it only by name.
+pub(super) fn add<'a>(
+    lines: &mut Vec<ResourceLine<'a>>,
+    change: &'a PlannedChange,
+    notes: Vec<String>,
+    all: bool,
+) {
     let attributes = Attributes::of(change, all);
     let script = outline::script(change);
     if let Some(last) = lines.last_mut()
@@ -82,17 +95,31 @@ pub(super) fn add<'a>(lines: &mut Vec<ResourceLine<'a>>, change: &'a PlannedChan
         if last.names == [change.name.as_str()] {
             return last.attributes.extend(attributes);
         }
-        if last.attributes == attributes && attributes.texts.is_empty() && attributes.long.is_empty() {
+        if last.attributes == attributes
+            && attributes.texts.is_empty()
+            && attributes.long.is_empty()
+        {
             return last.names.push(&change.name);
         }
     }
     let names = if script.is_some() { Vec::new() } else { vec![change.name.as_str()] };
-    lines.push(ResourceLine { action: change.action, kind: &change.kind, names, script, notes, attributes });
+    lines.push(ResourceLine {
+        action: change.action,
+        kind: &change.kind,
+        names,
+        script,
+        notes,
+        attributes,
+    });
 }
 
-/// Shortens the diff of a file's `content` to a note for the resource's line (such as `adds line 3 "x"`) and the changed lines without
-/// context. Returns `None` for other fields.
-fn shorten_content_diff(field: &PlannedField, action: Action, text: &str) -> Option<(Option<String>, String)> {
+/// Shortens the diff of a file's `content` to a note for the resource's line (such as
+/// `adds line 3 "x"`) and the changed lines without context. Returns `None` for other fields.
+fn shorten_content_diff(
+    field: &PlannedField,
+    action: Action,
+    text: &str,
+) -> Option<(Option<String>, String)> {
     if field.name != "content" {
         return None;
     }
@@ -128,8 +155,11 @@ fn hunks(text: &str) -> Vec<(Option<usize>, Vec<&str>)> {
     let mut hunks: Vec<(Option<usize>, Vec<&str>)> = Vec::new();
     let (mut number, mut is_within) = (None, false);
     for line in text.split_terminator('\n') {
-        if let Some((old, new)) = line.strip_prefix("@@ -").and_then(|range| range.split_once(" +")) {
-            let first = |range: &str| range.split([',', ' ']).next().and_then(|first| first.parse::<usize>().ok());
+        if let Some((old, new)) = line.strip_prefix("@@ -").and_then(|range| range.split_once(" +"))
+        {
+            let first = |range: &str| {
+                range.split([',', ' ']).next().and_then(|first| first.parse::<usize>().ok())
+            };
             // If the content is removed entirely, there are no new line numbers, so use the old
             // ones.
             number = first(new).filter(|first| *first > 0).or_else(|| first(old));
@@ -173,13 +203,28 @@ mod tests {
         for (text, place, lines) in [
             ("@@ -1,2 +1,3 @@\n a\n b\n+c\n", Some("adds line 3 \"c\""), ""),
             ("@@ -4,3 +4,3 @@\n a\n-b\n+c\n d\n", Some("line 5"), "-b\n+c\n"),
-            ("@@ -1,5 +1,5 @@\n-a\n+b\n c\n d\n-e\n+f\n", None, "@@ line 1\n-a\n+b\n@@ line 4\n-e\n+f\n"),
-            ("@@ -9 +9,2 @@\n a\n\\ No newline at end of file\n+b\n", Some("adds line 10 \"b\""), ""),
+            (
+                "@@ -1,5 +1,5 @@\n-a\n+b\n c\n d\n-e\n+f\n",
+                None,
+                "@@ line 1\n-a\n+b\n@@ line 4\n-e\n+f\n",
+            ),
+            (
+                "@@ -9 +9,2 @@\n a\n\\ No newline at end of file\n+b\n",
+                Some("adds line 10 \"b\""),
+                "",
+            ),
             ("+a\n+b\n", None, "+a\n+b\n"),
             ("@@ -1 +0,0 @@\n-a\n", Some("removes line 1 \"a\""), ""),
         ] {
-            assert_eq!(told(Action::Update, text), Some((place.map(str::to_owned), lines.to_owned())), "{text}");
+            assert_eq!(
+                told(Action::Update, text),
+                Some((place.map(str::to_owned), lines.to_owned())),
+                "{text}"
+            );
         }
-        assert_eq!(told(Action::Create, "+a\n"), Some((Some("content \"a\"".into()), String::new())));
+        assert_eq!(
+            told(Action::Create, "+a\n"),
+            Some((Some("content \"a\"".into()), String::new()))
+        );
     }
 }

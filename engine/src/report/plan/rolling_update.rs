@@ -44,12 +44,15 @@ pub(crate) fn of(plan: &Plan) -> Vec<Rollout> {
     found
 }
 
-/// Describes the waves of one play, given one `PlannedPlay` per wave: their hosts, the canary, the stop rule and the health checks.
+/// Describes the waves of one play, given one `PlannedPlay` per wave: their hosts, the canary, the
+/// stop rule and the health checks.
 fn rollout(plays: &[PlannedPlay]) -> Rollout {
     let hosts = |play: &PlannedPlay| {
         let names: Vec<&str> = play.hosts.iter().map(String::as_str).collect();
         match (ranges(&names), names.as_slice()) {
-            (all, [first, .., last]) if all.len() > MAX_HOST_LIST_LEN => format!("{first} … {last} ({} hosts)", names.len()),
+            (all, [first, .., last]) if all.len() > MAX_HOST_LIST_LEN => {
+                format!("{first} … {last} ({} hosts)", names.len())
+            }
             (all, _) => all,
         }
     };
@@ -59,7 +62,11 @@ fn rollout(plays: &[PlannedPlay]) -> Rollout {
         waves[0].push_str(" (canary)");
     }
     let mut checks: Vec<&str> = Vec::new();
-    for task in plays.iter().flat_map(|play| &play.tasks).filter(|task| HEALTH_CHECK_MODULES.contains(&short_name(&task.module))) {
+    for task in plays
+        .iter()
+        .flat_map(|play| &play.tasks)
+        .filter(|task| HEALTH_CHECK_MODULES.contains(&short_name(&task.module)))
+    {
         if !checks.contains(&task.name.as_str()) {
             checks.push(&task.name);
         }
@@ -70,7 +77,11 @@ fn rollout(plays: &[PlannedPlay]) -> Rollout {
         Some(most) => format!("more than {most} % of the hosts fail or cannot be reached"),
         None => "all hosts fail or cannot be reached".to_owned(),
     };
-    let checks = if checks.is_empty() { String::new() } else { format!(" Checked by: {}.", checks.join(", ")) };
+    let checks = if checks.is_empty() {
+        String::new()
+    } else {
+        format!(" Checked by: {}.", checks.join(", "))
+    };
     let rule = format!("The run stops after a wave in which {lost}.{checks}");
     Rollout { play: plays[0].name.clone(), waves, rule }
 }
@@ -95,8 +106,10 @@ mod tests {
             play(1, &["db"], None),
             play(2, &["other"], None),
         ];
-        let told: Vec<String> =
-            of(&Plan { plays, ..Plan::default() }).iter().map(|r| format!("{}: {} {}", r.play, r.waves.join("; "), r.rule)).collect();
+        let told: Vec<String> = of(&Plan { plays, ..Plan::default() })
+            .iter()
+            .map(|r| format!("{}: {} {}", r.play, r.waves.join("; "), r.rule))
+            .collect();
         assert_eq!(
             told,
             [

@@ -64,7 +64,9 @@ pub fn styled(plan: &Plan, style: Style) -> String {
     if let Some(left) = super::leftovers::told(&plan.left) {
         let _ = writeln!(out, "{}", legible::line(&left));
     }
-    if let Some((certain, deciding)) = outline.certainty.told(|task| format!("`{}` ({})", task.name, task.place)) {
+    if let Some((certain, deciding)) =
+        outline.certainty.told(|task| format!("`{}` ({})", task.name, task.place))
+    {
         let _ = writeln!(out, "{certain}");
         for line in deciding {
             let mut flow = WrappedLine::new(2, "", str::to_owned, 4, style.width);
@@ -80,13 +82,14 @@ pub fn changes(plan: &Plan, paint: Paint) -> String {
     render_changes(&Outline::of(plan), Style::of(paint))
 }
 
-/// Renders changes host by host like `changes`, but with unshortened task locations, since what hosts report may come from several
-/// projects.
+/// Renders changes host by host like `changes`, but with unshortened task locations, since what
+/// hosts report may come from several projects.
 pub(crate) fn found(plan: &Plan, paint: Paint) -> String {
     render_changes(&Outline::of_several(plan), Style::of(paint))
 }
 
-/// Renders the changes in sections of hosts that share them, followed by footnotes and the hosts without changes.
+/// Renders the changes in sections of hosts that share them, followed by footnotes and the hosts
+/// without changes.
 fn render_changes(outline: &Outline<'_>, style: Style) -> String {
     let all = outline.sections(|told, task, row| render_task(outline, told, task, row, style));
     let mut out = String::new();
@@ -100,7 +103,8 @@ fn render_changes(outline: &Outline<'_>, style: Style) -> String {
         }
         out.push('\n');
     }
-    let own_names = out.contains(OWN_NAME).then(|| format!("{OWN_NAME} stands for the name of each host"));
+    let own_names =
+        out.contains(OWN_NAME).then(|| format!("{OWN_NAME} stands for the name of each host"));
     for note in own_names.iter().cloned().chain(outline.notes()) {
         let _ = writeln!(out, "{}", style.paint.dim(&legible::line(&note)));
     }
@@ -108,7 +112,8 @@ fn render_changes(outline: &Outline<'_>, style: Style) -> String {
         out.push('\n');
     }
     if !all.silent.is_empty() {
-        let _ = writeln!(out, "{}\n", style.paint.dim(&format!("no changes: {}", names(&all.silent))));
+        let _ =
+            writeln!(out, "{}\n", style.paint.dim(&format!("no changes: {}", names(&all.silent))));
     }
     out
 }
@@ -122,7 +127,8 @@ fn write_group(out: &mut String, group: Group<'_>, told: &[&TaskSummary<'_>], st
         Group::Undeclared => "no longer declared:",
         Group::Open(..) => "known after apply",
     };
-    let mut line = WrappedLine::new(2, heading, |text| paint.bold(text), 2 + DETAIL_INDENT, style.width);
+    let mut line =
+        WrappedLine::new(2, heading, |text| paint.bold(text), 2 + DETAIL_INDENT, style.width);
     if let Group::Open(why, by) = group {
         if !why.is_empty() {
             line.tell(" ", &format!("({})", legible::line(why)), |text| paint.bold(text));
@@ -151,7 +157,11 @@ fn margin(group: Group<'_>) -> usize {
 
 /// Formats host names for display: a short list in full, and a long one as inventory ranges.
 pub fn names(hosts: &[&str]) -> String {
-    let names = if hosts.len() > MAX_HOSTS_WITHOUT_RANGES { super::markdown::ranges(hosts) } else { hosts.join(", ") };
+    let names = if hosts.len() > MAX_HOSTS_WITHOUT_RANGES {
+        super::markdown::ranges(hosts)
+    } else {
+        hosts.join(", ")
+    };
     legible::line(&names).into_owned()
 }
 
@@ -159,13 +169,24 @@ pub fn names(hosts: &[&str]) -> String {
 pub fn summary(plan: &Plan) -> String {
     let totals = plan.totals();
     // Package dependencies are counted separately, since they are not listed.
-    let changes = plan.plays.iter().flat_map(|play| &play.tasks).flat_map(|task| task.hosts.values()).filter(|row| !row.is_unknown());
-    let needed = changes.flat_map(|row| &row.changes).filter(|change| change.needed && change.action == Action::Create).count();
+    let changes = plan
+        .plays
+        .iter()
+        .flat_map(|play| &play.tasks)
+        .flat_map(|task| task.hosts.values())
+        .filter(|row| !row.is_unknown());
+    let needed = changes
+        .flat_map(|row| &row.changes)
+        .filter(|change| change.needed && change.action == Action::Create)
+        .count();
     let hosts = plan.hosts().len();
     let hosts = format!("{hosts} host{}", if hosts == 1 { "" } else { "s" });
     let parts = [
         (totals.create - needed, "to create"),
-        (needed, if needed == 1 { "package that others need" } else { "packages that others need" }),
+        (
+            needed,
+            if needed == 1 { "package that others need" } else { "packages that others need" },
+        ),
         (totals.update, "to change"),
         (totals.delete, "to remove"),
         (totals.run, "to run"),
@@ -173,7 +194,8 @@ pub fn summary(plan: &Plan) -> String {
         (totals.failed, "failed"),
         (totals.unreachable, "unreachable"),
     ];
-    let parts: Vec<String> = parts.iter().filter(|(n, _)| *n > 0).map(|(n, what)| format!("{n} {what}")).collect();
+    let parts: Vec<String> =
+        parts.iter().filter(|(n, _)| *n > 0).map(|(n, what)| format!("{n} {what}")).collect();
     match parts.is_empty() {
         true => format!("Plan: {hosts}, no changes."),
         false => format!("Plan: {hosts}, {}.", parts.join(", ")),
@@ -192,9 +214,16 @@ struct Writer<'a> {
 }
 
 /// Renders a task's failure and changes on one host as indented lines.
-fn render_task<'a>(outline: &'a Outline<'a>, told: &TaskSummary<'_>, task: &PlannedTask, row: &'a Row, style: Style) -> String {
+fn render_task<'a>(
+    outline: &'a Outline<'a>,
+    told: &TaskSummary<'_>,
+    task: &PlannedTask,
+    row: &'a Row,
+    style: Style,
+) -> String {
     let from = Some(task_comment(told.task));
-    let mut writer = Writer { outline, out: String::new(), row, margin: margin(told.group), style, from };
+    let mut writer =
+        Writer { outline, out: String::new(), row, margin: margin(told.group), style, from };
     // For an ignored or rescued failure, the changes made before it follow below.
     if row.failed || row.is_forgiven() && row.reason.is_some() {
         writer.failure(&task.module);
@@ -218,7 +247,12 @@ fn render_task<'a>(outline: &'a Outline<'a>, told: &TaskSummary<'_>, task: &Plan
             Entry::Packages(action, packages, needed) => writer.packages(action, &packages, needed),
             Entry::More(rest) => {
                 let margin = writer.margin + DETAIL_INDENT;
-                let _ = writeln!(writer.out, "{:margin$}{}", "", style.paint.dim(&legible::line(&rest)));
+                let _ = writeln!(
+                    writer.out,
+                    "{:margin$}{}",
+                    "",
+                    style.paint.dim(&legible::line(&rest))
+                );
             }
             Entry::Change(_) => {}
         }
@@ -231,8 +265,15 @@ impl Writer<'_> {
     /// Writes the `x <module>` line and the failure's reason: red, or yellow if the playbook
     /// continues.
     fn failure(&mut self, module: &str) {
-        let (colour, paint) = (if self.row.failed { Paint::red } else { Paint::yellow }, self.style.paint);
-        let mut line = WrappedLine::new(self.margin, "x", |sign| colour(paint, sign), self.margin + DETAIL_INDENT, self.style.width);
+        let (colour, paint) =
+            (if self.row.failed { Paint::red } else { Paint::yellow }, self.style.paint);
+        let mut line = WrappedLine::new(
+            self.margin,
+            "x",
+            |sign| colour(paint, sign),
+            self.margin + DETAIL_INDENT,
+            self.style.width,
+        );
         line.add(" ", &legible::line(module));
         self.end(line);
         let below = self.margin + DETAIL_INDENT;
@@ -241,7 +282,8 @@ impl Writer<'_> {
         }
     }
 
-    /// Starts a line with the action's coloured sign (`+`, `~`, `-`, `!`, or `?` if unknown) and `what`.
+    /// Starts a line with the action's coloured sign (`+`, `~`, `-`, `!`, or `?` if unknown) and
+    /// `what`.
     fn begin(&self, action: Action, what: &str) -> WrappedLine {
         let paint = self.style.paint;
         let (sign, colour): (_, fn(Paint, &str) -> String) = match action {
@@ -251,7 +293,13 @@ impl Writer<'_> {
             Action::Delete => ("-", Paint::red),
             Action::Run => ("!", Paint::cyan),
         };
-        let mut line = WrappedLine::new(self.margin, sign, |sign| colour(paint, sign), self.margin + DETAIL_INDENT, self.style.width);
+        let mut line = WrappedLine::new(
+            self.margin,
+            sign,
+            |sign| colour(paint, sign),
+            self.margin + DETAIL_INDENT,
+            self.style.width,
+        );
         line.add(" ", &legible::line(what.trim_end()));
         line
     }
@@ -278,12 +326,19 @@ impl Writer<'_> {
 
     /// Returns the remarks that follow a change's name: `(will run)`, a doubt, and a footnote mark.
     fn notes(&self, change: &PlannedChange) -> Vec<String> {
-        let runs = change.action == Action::Run && matches!(change.kind.as_str(), "command" | "module") && !self.row.is_unknown();
+        let runs = change.action == Action::Run
+            && matches!(change.kind.as_str(), "command" | "module")
+            && !self.row.is_unknown();
         let doubt = change.doubt().map(|doubt| format!("({doubt})"));
-        runs.then(|| "(will run)".to_owned()).into_iter().chain(doubt).chain(self.outline.note(change)).collect()
+        runs.then(|| "(will run)".to_owned())
+            .into_iter()
+            .chain(doubt)
+            .chain(self.outline.note(change))
+            .collect()
     }
 
-    /// Writes a resource's line with names, notes and short attributes, and below it its script, long attributes and diff.
+    /// Writes a resource's line with names, notes and short attributes, and below it its script,
+    /// long attributes and diff.
     fn resource(&mut self, told: ResourceLine<'_>) {
         let (first, others) = told.names.split_first().unwrap_or((&"", &[]));
         let mut line = self.begin(told.action, &format!("{} {first}", told.kind));
@@ -298,8 +353,9 @@ impl Writer<'_> {
         }
         self.end(line);
         let below = self.margin + DETAIL_INDENT;
-        for text in
-            legible::lines(told.script.unwrap_or_default()).split_terminator('\n').chain(told.attributes.long.iter().map(String::as_str))
+        for text in legible::lines(told.script.unwrap_or_default())
+            .split_terminator('\n')
+            .chain(told.attributes.long.iter().map(String::as_str))
         {
             let _ = writeln!(self.out, "{:below$}{text}", "");
         }
@@ -309,7 +365,10 @@ impl Writer<'_> {
 
 /// Escapes and colours the lines of a diff, and indents them by `margin`.
 fn painted_diff(text: &str, paint: Paint, margin: usize) -> String {
-    legible::lines(text).split_terminator('\n').map(|line| format!("{:margin$}{}\n", "", paint_line(line, paint))).collect()
+    legible::lines(text)
+        .split_terminator('\n')
+        .map(|line| format!("{:margin$}{}\n", "", paint_line(line, paint)))
+        .collect()
 }
 
 /// Colours a diff line by its first character: `+` green, `-` red, `@` cyan.

@@ -10,19 +10,36 @@ pub(crate) struct WrappedLine {
 }
 
 impl WrappedLine {
-    /// Starts a line with `words`, coloured by `paint` and indented by `margin`. It wraps at `width`, and continuation lines are indented
-    /// by `inside`.
-    pub(crate) fn new(margin: usize, words: &str, paint: impl Fn(&str) -> String, inside: usize, width: usize) -> WrappedLine {
-        WrappedLine { text: format!("{:margin$}{}", "", paint(words)), column: margin + words.chars().count(), inside, width }
+    /// Starts a line with `words`, coloured by `paint` and indented by `margin`. It wraps at
+    /// `width`, and continuation lines are indented by `inside`.
+    pub(crate) fn new(
+        margin: usize,
+        words: &str,
+        paint: impl Fn(&str) -> String,
+        inside: usize,
+        width: usize,
+    ) -> WrappedLine {
+        WrappedLine {
+            text: format!("{:margin$}{}", "", paint(words)),
+            column: margin + words.chars().count(),
+            inside,
+            width,
+        }
     }
 
-    /// Appends the separator `between` and `words`, which are never split. If they do not fit, the line wraps after the separator.
+    /// Appends the separator `between` and `words`, which are never split. If they do not fit, the
+    /// line wraps after the separator.
     pub(crate) fn add(&mut self, between: &str, words: &str) {
         self.add_painted(between, words, str::to_owned);
     }
 
     /// Appends a separator and unbreakable words like `add`, with the words coloured by `paint`.
-    pub(crate) fn add_painted(&mut self, between: &str, words: &str, paint: impl Fn(&str) -> String) {
+    pub(crate) fn add_painted(
+        &mut self,
+        between: &str,
+        words: &str,
+        paint: impl Fn(&str) -> String,
+    ) {
         let length = words.chars().count();
         // Leave room for a trailing comma.
         if self.column + between.len() + length >= self.width && self.column > self.inside {
@@ -75,7 +92,10 @@ mod tests {
         for (at, word) in ["one 1", "two 2", "a-very-long-name 12345", "x"].iter().enumerate() {
             line.add(if at == 0 { " " } else { ", " }, word);
         }
-        assert_eq!(line.end(), "  + package one 1,\n    two 2,\n    a-very-long-name 12345,\n    x\n");
+        assert_eq!(
+            line.end(),
+            "  + package one 1,\n    two 2,\n    a-very-long-name 12345,\n    x\n"
+        );
         let mut line = WrappedLine::new(2, "known", str::to_owned, 4, 20);
         line.tell("  ", "# goes below", str::to_owned);
         line.tell("  ", "# more than fits below", str::to_owned);

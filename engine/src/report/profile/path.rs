@@ -24,12 +24,18 @@ impl Profile {
     }
 }
 
-/// Appends a span to the critical path, which is built backwards. A task that overlaps connections is split into the part after them and
-/// those connections.
+/// Appends a span to the critical path, which is built backwards. A task that overlaps connections
+/// is split into the part after them and those connections.
 fn push<'a>(path: &mut Vec<Cow<'a, Span>>, span: &'a Span, connections: &[&'a Span]) {
-    let mut own: Vec<&Span> = connections.iter().copied().filter(|connection| !connection.overlap(span).is_zero()).collect();
+    let mut own: Vec<&Span> = connections
+        .iter()
+        .copied()
+        .filter(|connection| !connection.overlap(span).is_zero())
+        .collect();
     own.sort_by_key(|connection| connection.ended);
-    let Some(last) = own.last().filter(|last| !std::ptr::eq(**last, span)) else { return path.push(Cow::Borrowed(span)) };
+    let Some(last) = own.last().filter(|last| !std::ptr::eq(**last, span)) else {
+        return path.push(Cow::Borrowed(span));
+    };
     path.push(Cow::Owned(Span { began: last.ended.min(span.ended), ..span.clone() }));
     path.extend(own.into_iter().rev().map(Cow::Borrowed));
 }

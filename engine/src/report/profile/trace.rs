@@ -12,7 +12,8 @@ use std::time::Duration;
 impl Profile {
     /// Returns the trace as JSON.
     pub fn trace(&self) -> String {
-        let hosts: IndexSet<&str> = self.tasks.iter().chain(&self.connections).map(|span| span.host.as_str()).collect();
+        let hosts: IndexSet<&str> =
+            self.tasks.iter().chain(&self.connections).map(|span| span.host.as_str()).collect();
         // Thread 0 is the controller.
         let thread = |host: &str| hosts.get_index_of(host).map_or(0, |index| index + 1);
         let name = |thread: usize, name: &str| json!({"ph": "M", "name": "thread_name", "pid": 1, "tid": thread, "args": {"name": name}});
@@ -20,7 +21,9 @@ impl Profile {
         events.extend(hosts.iter().map(|host| name(thread(host), host)));
         events.push(json!({"ph": "X", "name": "read", "cat": "engine", "pid": 1, "tid": 0, "ts": 0, "dur": micros(self.reading)}));
         events.extend(self.tasks.iter().map(|span| event(span, "task", thread(&span.host))));
-        events.extend(self.connections.iter().map(|span| event(span, "connection", thread(&span.host))));
+        events.extend(
+            self.connections.iter().map(|span| event(span, "connection", thread(&span.host))),
+        );
         json!({"traceEvents": events, "displayTimeUnit": "ms"}).to_string()
     }
 }

@@ -20,14 +20,22 @@ impl BusAddress {
     /// Connects to NATS with `name` as the client name, using the key directory's credentials and
     /// certificate and any login in the URL.
     pub(super) async fn connect(&self, name: &str) -> Result<Client> {
-        let refuse = |summary: String, why: String| Box::new(Diagnostic::new(Kind::System, summary).note(why));
+        let refuse = |summary: String, why: String| {
+            Box::new(Diagnostic::new(Kind::System, summary).note(why))
+        };
         let shown = self.shown();
         tracing::debug!(servers = shown, "connecting to the bus");
-        let mut options = ConnectOptions::new().name(name).connection_timeout(Duration::from_secs(10));
+        let mut options =
+            ConnectOptions::new().name(name).connection_timeout(Duration::from_secs(10));
         let credentials = self.folder.file("credentials");
         if credentials.exists() {
             let read = options.credentials_file(&credentials).await;
-            options = read.map_err(|e| refuse(format!("{} holds no credentials of NATS", credentials.display()), e.to_string()))?;
+            options = read.map_err(|e| {
+                refuse(
+                    format!("{} holds no credentials of NATS", credentials.display()),
+                    e.to_string(),
+                )
+            })?;
         }
         match self.login() {
             Some((user, Some(password))) => options = options.user_and_password(user, password),
@@ -38,14 +46,23 @@ impl BusAddress {
         if certificate.exists() {
             options = options.add_root_certificates(certificate);
         }
-        let servers: Vec<String> =
-            self.servers.split(',').map(|server| server.trim().to_owned()).filter(|server| !server.is_empty()).collect();
+        let servers: Vec<String> = self
+            .servers
+            .split(',')
+            .map(|server| server.trim().to_owned())
+            .filter(|server| !server.is_empty())
+            .collect();
         options.connect(servers).await.map_err(|e| {
             let error = refuse(format!("the bus at {shown} cannot be used"), e.to_string());
             Box::new(match e.kind() {
-                ConnectErrorKind::ServerParse => error.hint("write it as `nats://bus.example.org:4222`"),
+                ConnectErrorKind::ServerParse => {
+                    error.hint("write it as `nats://bus.example.org:4222`")
+                }
                 ConnectErrorKind::Authentication | ConnectErrorKind::AuthorizationViolation => {
-                    error.hint(format!("put NATS' credentials into {}, or name and password into the address", credentials.display()))
+                    error.hint(format!(
+                        "put NATS' credentials into {}, or name and password into the address",
+                        credentials.display()
+                    ))
                 }
                 _ => error.hint("is a NATS server there?"),
             })
@@ -73,7 +90,8 @@ impl BusAddress {
     }
 }
 
-/// Returns a sample `authorization` block for nats-server with the least permissions that controllers and workers need.
+/// Returns a sample `authorization` block for nats-server with the least permissions that
+/// controllers and workers need.
 pub fn permissions() -> &'static str {
     "\
 # For the configuration of nats-server. Replace the passwords, or use NKeys or accounts.
@@ -110,10 +128,16 @@ mod tests {
 
     #[test]
     fn addresses_hold_names_and_passwords_and_are_shown_without() {
-        let address = |servers: &str| BusAddress { servers: servers.into(), folder: BusFolder::new(None) };
+        let address =
+            |servers: &str| BusAddress { servers: servers.into(), folder: BusFolder::new(None) };
         let shown = |servers: &str| address(servers).shown();
-        let pair = |user: &str, password: Option<&str>| Some((user.to_owned(), password.map(str::to_owned)));
-        assert_eq!(address("nats://a:4222, tls://me:s%40cret@b").login(), pair("me", Some("s@cret")));
+        let pair = |user: &str, password: Option<&str>| {
+            Some((user.to_owned(), password.map(str::to_owned)))
+        };
+        assert_eq!(
+            address("nats://a:4222, tls://me:s%40cret@b").login(),
+            pair("me", Some("s@cret"))
+        );
         assert_eq!(address("s3cret@a").login(), pair("s3cret", None));
         assert_eq!(address("a:4222,b").login(), None);
         assert_eq!(shown("nats://me:s3cret@a:4222, tls://b"), "nats://a:4222, tls://b");

@@ -28,20 +28,41 @@ pub(super) struct Directory {
 
 impl Directory {
     pub(super) fn new(trusted: Vec<KeyLine>, folder: BusFolder) -> Directory {
-        Directory { trusted, folder, present: tokio::sync::Mutex::default(), served: Mutex::default() }
+        Directory {
+            trusted,
+            folder,
+            present: tokio::sync::Mutex::default(),
+            served: Mutex::default(),
+        }
     }
 
     /// Picks a trusted worker in the site for a host and returns its key, excluding the workers in
     /// `but`. The load is balanced, and a host usually gets the same worker, which may still be
     /// connected to it.
-    pub(super) async fn worker(&self, client: &Client, host: &str, site: Option<&str>, but: &[String]) -> Result<KeyLine> {
-        let fits = |worker: &&Announcement| !worker.is_host && worker.site.as_deref() == site && !but.contains(&worker.name);
+    pub(super) async fn worker(
+        &self,
+        client: &Client,
+        host: &str,
+        site: Option<&str>,
+        but: &[String],
+    ) -> Result<KeyLine> {
+        let fits = |worker: &&Announcement| {
+            !worker.is_host && worker.site.as_deref() == site && !but.contains(&worker.name)
+        };
         let present = self.present(client, |all| all.iter().any(|worker| fits(&worker))).await?;
-        let able: Vec<&str> = present.iter().filter(fits).map(|worker| worker.name.as_str()).collect();
+        let able: Vec<&str> =
+            present.iter().filter(fits).map(|worker| worker.name.as_str()).collect();
         let chosen = choose(host, &able, &mut self.served());
         chosen.and_then(|name| self.key(&name)).ok_or_else(|| {
-            let whose = site.map_or_else(|| "hosts without `engine_site`".to_owned(), |site| format!("site `{site}`"));
-            self.no_worker_error(host, &format!("no worker for {whose} answers on the bus"), &present)
+            let whose = site.map_or_else(
+                || "hosts without `engine_site`".to_owned(),
+                |site| format!("site `{site}`"),
+            );
+            self.no_worker_error(
+                host,
+                &format!("no worker for {whose} answers on the bus"),
+                &present,
+            )
         })
     }
 
@@ -51,12 +72,15 @@ impl Directory {
         self.served().contains_key(name)
     }
 
-    /// Returns the trusted key of the host that has itself connected to the bus as `name`. Fails as unreachable if it does not answer.
+    /// Returns the trusted key of the host that has itself connected to the bus as `name`. Fails as
+    /// unreachable if it does not answer.
     pub(super) async fn host(&self, client: &Client, name: &str, host: &str) -> Result<KeyLine> {
         let is_it = |worker: &Announcement| worker.is_host && worker.name == name;
         let present = self.present(client, |all| all.iter().any(is_it)).await?;
         let there = present.iter().any(is_it);
-        there.then(|| self.key(name)).flatten().ok_or_else(|| self.no_worker_error(host, &format!("`{name}` is not on the bus"), &present))
+        there.then(|| self.key(name)).flatten().ok_or_else(|| {
+            self.no_worker_error(host, &format!("`{name}` is not on the bus"), &present)
+        })
     }
 
     fn key(&self, name: &str) -> Option<KeyLine> {
@@ -65,7 +89,11 @@ impl Directory {
 
     /// Returns the trusted workers that are online. Uses the cached list if it satisfies `enough`,
     /// else queries the bus, at most twice.
-    async fn present(&self, client: &Client, enough: impl Fn(&[Announcement]) -> bool) -> Result<Vec<Announcement>> {
+    async fn present(
+        &self,
+        client: &Client,
+        enough: impl Fn(&[Announcement]) -> bool,
+    ) -> Result<Vec<Announcement>> {
         let mut present = self.present.lock().await;
         for patience in DISCOVERY_TIMEOUTS {
             if enough(&present) {
@@ -76,21 +104,37 @@ impl Directory {
         Ok(present.clone())
     }
 
-    /// Broadcasts a query for workers and collects the announcements of trusted ones for at most `patience`, or until shortly after
-    /// `enough` holds.
-    async fn discover(&self, client: &Client, patience: Duration, enough: impl Fn(&[Announcement]) -> bool) -> Result<Vec<Announcement>> {
-        let system = |why: String| Box::new(Diagnostic::new(Kind::System, "the bus cannot be asked for workers").note(why));
+    /// Broadcasts a query for workers and collects the announcements of trusted ones for at most
+    /// `patience`, or until shortly after `enough` holds.
+    async fn discover(
+        &self,
+        client: &Client,
+        patience: Duration,
+        enough: impl Fn(&[Announcement]) -> bool,
+    ) -> Result<Vec<Announcement>> {
+        let system = |why: String| {
+            Box::new(Diagnostic::new(Kind::System, "the bus cannot be asked for workers").note(why))
+        };
         let reply = client.new_inbox();
-        let mut answers = client.subscribe(reply.clone()).await.map_err(|e| system(e.to_string()))?;
-        client.publish_with_reply(WORKERS, reply, Vec::new().into()).await.map_err(|e| system(e.to_string()))?;
+        let mut answers =
+            client.subscribe(reply.clone()).await.map_err(|e| system(e.to_string()))?;
+        client
+            .publish_with_reply(WORKERS, reply, Vec::new().into())
+            .await
+            .map_err(|e| system(e.to_string()))?;
         let mut present: Vec<Announcement> = Vec::new();
         let mut until = tokio::time::Instant::now() + patience;
         // Stop early once all trusted workers have replied.
         while present.len() < self.trusted.len()
             && let Ok(Some(answer)) = tokio::time::timeout_at(until, answers.next()).await
         {
-            let known = |worker: &Announcement| self.trusted.iter().any(|line| line.name == worker.name && line.key == worker.key);
-            present.extend(decode::<Announcement>(&answer.payload).filter(|worker| worker.protocol == PROTOCOL && known(worker)));
+            let known = |worker: &Announcement| {
+                self.trusted.iter().any(|line| line.name == worker.name && line.key == worker.key)
+            };
+            present.extend(
+                decode::<Announcement>(&answer.payload)
+                    .filter(|worker| worker.protocol == PROTOCOL && known(worker)),
+            );
             if enough(&present) {
                 until = until.min(tokio::time::Instant::now() + DISCOVERY_GRACE_PERIOD);
             }
@@ -108,9 +152,16 @@ impl Directory {
                 None => format!("`{}`", worker.name),
             })
             .collect();
-        let found = if others.is_empty() { "nobody who is trusted answers".to_owned() } else { format!("there are {}", others.join(", ")) };
+        let found = if others.is_empty() {
+            "nobody who is trusted answers".to_owned()
+        } else {
+            format!("there are {}", others.join(", "))
+        };
         let file = self.folder.file("workers");
-        Box::new(error.note(found).hint(format!("`engine worker` starts one; its key has to stand in {}", file.display())))
+        Box::new(error.note(found).hint(format!(
+            "`engine worker` starts one; its key has to stand in {}",
+            file.display()
+        )))
     }
 
     fn served(&self) -> MutexGuard<'_, HashMap<String, usize>> {
@@ -118,14 +169,15 @@ impl Directory {
     }
 }
 
-/// Picks one of the `able` workers that has less than its fair share of hosts, by rendezvous hashing of the host's name, and counts the
-/// host in `served`.
+/// Picks one of the `able` workers that has less than its fair share of hosts, by rendezvous
+/// hashing of the host's name, and counts the host in `served`.
 fn choose(host: &str, able: &[&str], served: &mut HashMap<String, usize>) -> Option<String> {
     let load = |name: &str| served.get(name).copied().unwrap_or_default();
     let all: usize = able.iter().map(|name| load(name)).sum();
     let most = (all + 1).div_ceil(able.len().max(1));
     let preference = |name: &str| Sha256::digest(format!("{host}\0{name}"));
-    let chosen = able.iter().filter(|name| load(name) < most).max_by_key(|name| preference(name))?;
+    let chosen =
+        able.iter().filter(|name| load(name) < most).max_by_key(|name| preference(name))?;
     *served.entry((*chosen).to_owned()).or_default() += 1;
     Some((*chosen).to_owned())
 }
@@ -138,7 +190,9 @@ mod tests {
     fn hosts_are_spread_evenly_and_mostly_stay() {
         let place = |workers: &[&str]| {
             let mut served = HashMap::new();
-            let placed: Vec<String> = (0..100).filter_map(|host| choose(&format!("web-{host}"), workers, &mut served)).collect();
+            let placed: Vec<String> = (0..100)
+                .filter_map(|host| choose(&format!("web-{host}"), workers, &mut served))
+                .collect();
             assert!(served.values().all(|hosts| *hosts == 100 / workers.len()), "{served:?}");
             placed
         };

@@ -1,7 +1,9 @@
 //! A controller's tunnel to a worker, and the remote commands started over it.
 
 use super::keys::{KeyLine, KeyPair, NOISE, subject_part};
-use super::messages::{FromWorker, Hello, PROTOCOL, Stream, ToWorker, Trouble, Welcome, decode, encode};
+use super::messages::{
+    FromWorker, Hello, PROTOCOL, Stream, ToWorker, Trouble, Welcome, decode, encode,
+};
 use super::pieces::Sent;
 use super::streams::{Input, ROOM};
 use super::tunnel::Tunnel;
@@ -59,38 +61,61 @@ impl std::fmt::Debug for Route {
 }
 
 impl Link {
-    /// Opens a tunnel to a worker by a Noise handshake, which proves that the worker holds the trusted key.
-    pub(super) async fn begin(client: &Client, own: &KeyPair, worker: &KeyLine) -> Result<Arc<Link>> {
+    /// Opens a tunnel to a worker by a Noise handshake, which proves that the worker holds the
+    /// trusted key.
+    pub(super) async fn begin(
+        client: &Client,
+        own: &KeyPair,
+        worker: &KeyLine,
+    ) -> Result<Arc<Link>> {
         let name = &worker.name;
-        let unreachable = |why: String| Box::new(Diagnostic::new(Kind::Unreachable, format!("worker `{name}` cannot be used")).note(why));
+        let unreachable = |why: String| {
+            Box::new(
+                Diagnostic::new(Kind::Unreachable, format!("worker `{name}` cannot be used"))
+                    .note(why),
+            )
+        };
         let system = |why: &dyn std::fmt::Display| unreachable(why.to_string());
         let mut random = [0; 16];
-        SystemRandom::new().fill(&mut random).map_err(|_| unreachable("this machine has no random numbers".into()))?;
+        SystemRandom::new()
+            .fill(&mut random)
+            .map_err(|_| unreachable("this machine has no random numbers".into()))?;
         let id = data_encoding::HEXLOWER.encode(&random);
         let builder = snow::Builder::new(NOISE.parse().map_err(|e: snow::Error| system(&e))?);
-        let keyed =
-            builder.local_private_key(&own.private).and_then(|b| b.remote_public_key(&worker.key)).and_then(|b| b.prologue(id.as_bytes()));
-        let mut handshake = keyed.and_then(snow::Builder::build_initiator).map_err(|e| system(&e))?;
+        let keyed = builder
+            .local_private_key(&own.private)
+            .and_then(|b| b.remote_public_key(&worker.key))
+            .and_then(|b| b.prologue(id.as_bytes()));
+        let mut handshake =
+            keyed.and_then(snow::Builder::build_initiator).map_err(|e| system(&e))?;
         let mut noise = vec![0; 1024];
         let length = handshake.write_message(&[], &mut noise).map_err(|e| system(&e))?;
         noise.truncate(length);
         // Subscribe before the handshake, so that no message is missed.
-        let inbox = client.subscribe(format!("engine.tunnel.{id}.out")).await.map_err(|e| system(&e))?;
+        let inbox =
+            client.subscribe(format!("engine.tunnel.{id}.out")).await.map_err(|e| system(&e))?;
         let hello = encode(&Hello { id: id.clone(), protocol: PROTOCOL, noise }).into();
         let greeting = client.request(format!("engine.worker.{}", subject_part(name)), hello);
         let answer = tokio::time::timeout(HANDSHAKE_TIMEOUT, greeting).await;
-        let answer = answer.map_err(|_| unreachable("it does not answer".into()))?.map_err(|e| system(&e))?;
+        let answer = answer
+            .map_err(|_| unreachable("it does not answer".into()))?
+            .map_err(|e| system(&e))?;
         match decode(&answer.payload) {
             Some(Welcome::Accepted(noise)) => {
                 let mut nothing = vec![0; noise.len()];
                 let proven = handshake.read_message(&noise, &mut nothing);
-                proven.map_err(|_| unreachable("who answers in its name does not have the key that is trusted".into()))?;
+                proven.map_err(|_| {
+                    unreachable(
+                        "who answers in its name does not have the key that is trusted".into(),
+                    )
+                })?;
             }
             Some(Welcome::Refused(why)) => return Err(unreachable(why)),
             None => return Err(unreachable("it speaks another protocol".into())),
         }
         let [to, from] = ["in", "out"].map(|end| format!("engine.tunnel.{id}.{end}"));
-        let (tunnel, messages) = Tunnel::begin(client.clone(), handshake, inbox, to, from).map_err(|e| system(&e))?;
+        let (tunnel, messages) =
+            Tunnel::begin(client.clone(), handshake, inbox, to, from).map_err(|e| system(&e))?;
         let link = Arc::new(Link {
             worker: name.clone(),
             tunnel,
@@ -111,7 +136,11 @@ impl Link {
     /// Makes the worker connect to a host.
     pub(super) async fn connect(self: &Arc<Self>, connection: &Connection) -> Result<Route> {
         let route = self.number();
-        tracing::debug!(worker = self.worker, host = connection.host, "connecting through a worker");
+        tracing::debug!(
+            worker = self.worker,
+            host = connection.host,
+            "connecting through a worker"
+        );
         let message = ToWorker::Connect { route, connection: Box::new(connection.clone()) };
         self.ask(&connection.host, route, message).await?;
         Ok(Route { link: self.clone(), number: route })
@@ -133,8 +162,8 @@ impl Link {
         self.tunnel.send(&encode(message)).await
     }
 
-    /// Sends a request to the worker and waits for the answer with this `number`. Fails if the worker reports an error, is gone or times
-    /// out.
+    /// Sends a request to the worker and waits for the answer with this `number`. Fails if the
+    /// worker reports an error, is gone or times out.
     async fn ask(&self, host: &str, number: u32, message: ToWorker) -> Result<()> {
         let gone = || Box::new(lost(host).note(format!("worker `{}` is gone", self.worker)));
         let (reply, answer) = oneshot::channel();
@@ -189,14 +218,23 @@ impl Link {
                 if let Some(running) = channels.get_mut(&channel) {
                     // Dropping the old sender signals end of stream to the reader.
                     let (closed, _) = mpsc::unbounded_channel();
-                    *if stream == Stream::Output { &mut running.output } else { &mut running.errors } = closed;
+                    *if stream == Stream::Output {
+                        &mut running.output
+                    } else {
+                        &mut running.errors
+                    } = closed;
                 }
             }
             FromWorker::Room { channel, bytes } => {
-                channels.get(&channel).into_iter().for_each(|running| running.room.add_permits(bytes as usize));
+                channels
+                    .get(&channel)
+                    .into_iter()
+                    .for_each(|running| running.room.add_permits(bytes as usize));
             }
             FromWorker::Ended { channel, code } => {
-                if let Some(ending) = channels.get_mut(&channel).and_then(|running| running.ending.take()) {
+                if let Some(ending) =
+                    channels.get_mut(&channel).and_then(|running| running.ending.take())
+                {
                     let _ = ending.send(code);
                 }
             }
@@ -204,7 +242,12 @@ impl Link {
     }
 
     /// Forwards a program's stdin to the worker, as flow control allows, and then signals its end.
-    async fn feed(self: Arc<Self>, channel: u32, mut input: futures::channel::mpsc::Receiver<Vec<u8>>, room: Arc<Semaphore>) {
+    async fn feed(
+        self: Arc<Self>,
+        channel: u32,
+        mut input: futures::channel::mpsc::Receiver<Vec<u8>>,
+        room: Arc<Semaphore>,
+    ) {
         while let Some(data) = input.next().await {
             let room = tokio::select! {
                 room = room.acquire_many(data.len() as u32) => room,
@@ -221,8 +264,15 @@ impl Link {
         self.tell(&ToWorker::InputEnd { channel }).await;
     }
 
-    /// Copies a program's stdout or stderr from the worker into `to`, and grants the worker flow-control credit for what was consumed.
-    async fn hand_on(self: Arc<Self>, channel: u32, stream: Stream, mut pieces: mpsc::UnboundedReceiver<Vec<u8>>, mut to: DuplexStream) {
+    /// Copies a program's stdout or stderr from the worker into `to`, and grants the worker
+    /// flow-control credit for what was consumed.
+    async fn hand_on(
+        self: Arc<Self>,
+        channel: u32,
+        stream: Stream,
+        mut pieces: mpsc::UnboundedReceiver<Vec<u8>>,
+        mut to: DuplexStream,
+    ) {
         let mut taken = 0;
         while let Some(piece) = pieces.recv().await {
             // Keep granting credit even if the reader is gone, so that the command does not block.
@@ -256,16 +306,29 @@ impl Route {
         let (errors, errors_pieces) = mpsc::unbounded_channel();
         let (ending, ended) = oneshot::channel();
         let room = Arc::new(Semaphore::new(ROOM));
-        lock(&link.channels).insert(channel, Running { output, errors, room: room.clone(), ending: Some(ending) });
-        let started = link.ask(host, channel, ToWorker::Start { route: self.number, channel, script: script.to_owned() }).await;
+        lock(&link.channels)
+            .insert(channel, Running { output, errors, room: room.clone(), ending: Some(ending) });
+        let started = link
+            .ask(
+                host,
+                channel,
+                ToWorker::Start { route: self.number, channel, script: script.to_owned() },
+            )
+            .await;
         if let Err(error) = started {
             lock(&link.channels).remove(&channel);
-            return Err(if error.summary.ends_with(NO_CHANNEL) { StartError::NoChannel(error) } else { StartError::Other(error) });
+            return Err(if error.summary.ends_with(NO_CHANNEL) {
+                StartError::NoChannel(error)
+            } else {
+                StartError::Other(error)
+            });
         }
         let (stdin, input) = Input::new();
-        let [(stdout, to_output), (stderr, to_errors)] = [(); 2].map(|()| tokio::io::duplex(64 << 10));
+        let [(stdout, to_output), (stderr, to_errors)] =
+            [(); 2].map(|()| tokio::io::duplex(64 << 10));
         tokio::spawn(link.clone().feed(channel, input, room));
-        let reading = tokio::spawn(link.clone().hand_on(channel, Stream::Output, output_pieces, to_output));
+        let reading =
+            tokio::spawn(link.clone().hand_on(channel, Stream::Output, output_pieces, to_output));
         tokio::spawn(link.clone().hand_on(channel, Stream::Errors, errors_pieces, to_errors));
         let link = link.clone();
         let ending = Box::pin(async move {
@@ -277,7 +340,12 @@ impl Route {
             });
             code
         });
-        Ok(Channel { stdin: Box::new(stdin), stdout: Box::new(stdout), stderr: Box::new(stderr), ending })
+        Ok(Channel {
+            stdin: Box::new(stdin),
+            stdout: Box::new(stdout),
+            stderr: Box::new(stderr),
+            ending,
+        })
     }
 
     /// Returns true while the tunnel to the worker is open.

@@ -139,13 +139,20 @@ const KINDS: [Kind; 4] = [Kind::Unreachable, Kind::Failed, Kind::System, Kind::I
 impl Trouble {
     pub(super) fn of(error: &Diagnostic) -> Trouble {
         let kind = KINDS.iter().position(|kind| *kind == error.kind).unwrap_or_default() as u8;
-        Trouble { kind, summary: error.summary.clone(), notes: error.notes.clone(), hints: error.hints.clone() }
+        Trouble {
+            kind,
+            summary: error.summary.clone(),
+            notes: error.notes.clone(),
+            hints: error.hints.clone(),
+        }
     }
 
-    /// Converts the error back into a diagnostic, with a note that names the worker that reported it.
+    /// Converts the error back into a diagnostic, with a note that names the worker that reported
+    /// it.
     pub(super) fn told_by(self, worker: &str) -> Diagnostic {
         let kind = KINDS.get(usize::from(self.kind)).copied().unwrap_or(Kind::Unreachable);
-        let error = self.notes.into_iter().fold(Diagnostic::new(kind, self.summary), Diagnostic::note);
+        let error =
+            self.notes.into_iter().fold(Diagnostic::new(kind, self.summary), Diagnostic::note);
         self.hints.into_iter().fold(error.note(format!("worker `{worker}`")), Diagnostic::hint)
     }
 }

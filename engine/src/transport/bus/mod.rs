@@ -64,7 +64,12 @@ struct Joined {
 impl Bus {
     /// Creates a bus client for an address, without connecting.
     pub fn new(address: BusAddress) -> Bus {
-        Bus { address, joined: tokio::sync::Mutex::default(), sites: Mutex::default(), gone: Mutex::default() }
+        Bus {
+            address,
+            joined: tokio::sync::Mutex::default(),
+            sites: Mutex::default(),
+            gone: Mutex::default(),
+        }
     }
 
     /// Assigns a host to a site, so that only that site's workers connect to it.
@@ -80,17 +85,34 @@ impl Bus {
     /// Makes a worker connect to a host.
     pub(crate) async fn open(&self, connection: &Connection) -> Result<Transport> {
         let joined = self.joined().await?;
-        let site = self.sites.lock().unwrap_or_else(PoisonError::into_inner).get(&connection.host).cloned();
+        let site = self
+            .sites
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .get(&connection.host)
+            .cloned();
         let mut tried = Vec::new();
         loop {
             let worker = match &connection.kind {
-                ConnectionKind::Bus(outward) => joined.directory.host(&joined.client, &outward.name, &connection.host).await?,
-                _ => joined.directory.worker(&joined.client, &connection.host, site.as_deref(), &tried).await?,
+                ConnectionKind::Bus(outward) => {
+                    joined.directory.host(&joined.client, &outward.name, &connection.host).await?
+                }
+                _ => {
+                    joined
+                        .directory
+                        .worker(&joined.client, &connection.host, site.as_deref(), &tried)
+                        .await?
+                }
             };
             match joined.link(&worker).await {
                 Ok(link) => return link.connect(connection).await.map(Transport::Bus),
                 // The worker may have died since discovery, so try another if possible.
-                Err(error) if tried.contains(&worker.name) || matches!(connection.kind, ConnectionKind::Bus(_)) => return Err(error),
+                Err(error)
+                    if tried.contains(&worker.name)
+                        || matches!(connection.kind, ConnectionKind::Bus(_)) =>
+                {
+                    return Err(error);
+                }
                 Err(_) => tried.push(worker.name),
             }
         }
@@ -100,7 +122,10 @@ impl Bus {
     pub(crate) async fn leave(&self) {
         let Some(joined) = self.joined.lock().await.take() else { return };
         let links: Vec<(String, Arc<Link>)> = joined.links.lock().await.drain().collect();
-        let gone = links.iter().filter(|(name, link)| !link.alive() && joined.directory.has_served(name)).map(|(name, _)| name.clone());
+        let gone = links
+            .iter()
+            .filter(|(name, link)| !link.alive() && joined.directory.has_served(name))
+            .map(|(name, _)| name.clone());
         self.gone.lock().unwrap_or_else(PoisonError::into_inner).extend(gone);
         futures::future::join_all(links.iter().map(|(_, link)| link.leave())).await;
         // Buffered messages would be lost when this process exits.

@@ -20,7 +20,8 @@ pub(super) struct Sent {
 }
 
 impl Sent {
-    /// Deduplicates data for sending: returns a back-reference if the worker still has the same bytes cached, else the bytes themselves.
+    /// Deduplicates data for sending: returns a back-reference if the worker still has the same
+    /// bytes cached, else the bytes themselves.
     pub(super) fn piece(&mut self, data: Vec<u8>) -> Piece {
         if data.len() < MIN_CACHED_BYTES {
             return Piece::New(data);
@@ -51,11 +52,13 @@ pub(super) struct Received {
 }
 
 impl Received {
-    /// Returns the bytes of a piece, caching large new ones and resolving back-references. Returns `None` for a reference that is not in
-    /// the cache.
+    /// Returns the bytes of a piece, caching large new ones and resolving back-references. Returns
+    /// `None` for a reference that is not in the cache.
     pub(super) fn bytes(&mut self, piece: Piece) -> Option<Vec<u8>> {
         match piece {
-            Piece::Again(number) => self.kept.get(usize::try_from(number.checked_sub(self.first)?).ok()?).cloned(),
+            Piece::Again(number) => {
+                self.kept.get(usize::try_from(number.checked_sub(self.first)?).ok()?).cloned()
+            }
             Piece::New(data) => {
                 if data.len() >= MIN_CACHED_BYTES {
                     self.kept.push_back(data.clone());
@@ -80,7 +83,8 @@ mod tests {
         let mut again = 0;
         // Repeat some chunks soon, some after eviction, and some immediately.
         for number in (0..3000_u32).chain(2500..3000).chain(0..10).chain([7, 7]) {
-            let data: Vec<u8> = number.to_le_bytes().repeat(if number % 5 == 0 { 2 } else { MIN_CACHED_BYTES });
+            let data: Vec<u8> =
+                number.to_le_bytes().repeat(if number % 5 == 0 { 2 } else { MIN_CACHED_BYTES });
             let piece = sent.piece(data.clone());
             again += usize::from(matches!(piece, Piece::Again(_)));
             assert_eq!(received.bytes(piece), Some(data), "{number}");

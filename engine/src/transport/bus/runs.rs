@@ -95,7 +95,11 @@ pub(crate) struct LeftRun {
 
 /// Returns the error for a failure to store run records in JetStream, with `why` as its cause.
 fn jetstream_error(why: &dyn std::fmt::Display) -> Box<Diagnostic> {
-    let error = Diagnostic::new(Kind::System, "the bus does not keep what other controllers need to take up runs").note(why.to_string());
+    let error = Diagnostic::new(
+        Kind::System,
+        "the bus does not keep what other controllers need to take up runs",
+    )
+    .note(why.to_string());
     Box::new(error.hint("JetStream has to be on: `nats-server --jetstream`; `engine bus permissions` prints what it has to allow"))
 }
 
@@ -106,8 +110,8 @@ impl Bus {
         self.address.folder.peers().map_or(true, |peers| !peers.is_empty())
     }
 
-    /// Stores a run's record in JetStream and renews it as a heartbeat, so that a peer can take the run over if this controller dies.
-    /// Returns `None` if there are no peers.
+    /// Stores a run's record in JetStream and renews it as a heartbeat, so that a peer can take the
+    /// run over if this controller dies. Returns `None` if there are no peers.
     ///
     /// # Errors
     /// The file `peers` is invalid, or the record cannot be stored on the bus.
@@ -118,7 +122,12 @@ impl Bus {
         }
         let joined = self.joined().await?;
         let bucket = bucket(&joined.client).await?;
-        let entry = Arc::new(Entry { bucket, key: joined.key.clone(), peers, record: tokio::sync::Mutex::new(Some(record)) });
+        let entry = Arc::new(Entry {
+            bucket,
+            key: joined.key.clone(),
+            peers,
+            record: tokio::sync::Mutex::new(Some(record)),
+        });
         entry.write().await?;
         let beating = entry.clone();
         let beats = tokio::spawn(async move {
@@ -131,8 +140,8 @@ impl Bus {
         Ok(Some(KeptRun { entry, beats: beats.abort_handle() }))
     }
 
-    /// Returns the runs of peers whose heartbeat has stopped. Waits for `HEARTBEAT_TIMEOUT` to be sure,
-    /// unless there are no runs at all.
+    /// Returns the runs of peers whose heartbeat has stopped. Waits for `HEARTBEAT_TIMEOUT` to be
+    /// sure, unless there are no runs at all.
     ///
     /// # Errors
     /// The bus cannot be queried.
@@ -146,10 +155,17 @@ impl Bus {
         }
         tokio::time::sleep(HEARTBEAT_TIMEOUT).await;
         let now = entries(&bucket).await?;
-        let same = now.into_iter().filter(|entry| before.iter().any(|old| (&old.key, old.revision) == (&entry.key, entry.revision)));
+        let same = now.into_iter().filter(|entry| {
+            before.iter().any(|old| (&old.key, old.revision) == (&entry.key, entry.revision))
+        });
         let opened = same.filter_map(|entry| {
             let record = decrypt_record(&entry.value, &entry.key, &joined.key, &peers)?;
-            Some(LeftRun { record, bucket: bucket.clone(), value: entry.value, revision: entry.revision })
+            Some(LeftRun {
+                record,
+                bucket: bucket.clone(),
+                value: entry.value,
+                revision: entry.revision,
+            })
         });
         Ok(opened.collect())
     }
@@ -157,7 +173,8 @@ impl Bus {
 
 /// Returns the bucket, creating it if necessary, with three replicas if the cluster allows.
 async fn bucket(client: &Client) -> Result<kv::Store> {
-    let (context, is_cluster) = (jetstream::new(client.clone()), client.server_info().cluster.is_some());
+    let (context, is_cluster) =
+        (jetstream::new(client.clone()), client.server_info().cluster.is_some());
     if let Ok(bucket) = context.get_key_value(BUCKET).await {
         return Ok(bucket);
     }
@@ -181,8 +198,13 @@ async fn bucket(client: &Client) -> Result<kv::Store> {
 
 /// Returns the bucket's current entries, without deleted ones.
 async fn entries(bucket: &kv::Store) -> Result<Vec<kv::Entry>> {
-    let all = bucket.stream.info_with_subjects(format!("{}>", bucket.prefix)).await.map_err(|e| jetstream_error(&e))?;
-    let subjects: Vec<(String, usize)> = all.try_collect().await.map_err(|e| jetstream_error(&e))?;
+    let all = bucket
+        .stream
+        .info_with_subjects(format!("{}>", bucket.prefix))
+        .await
+        .map_err(|e| jetstream_error(&e))?;
+    let subjects: Vec<(String, usize)> =
+        all.try_collect().await.map_err(|e| jetstream_error(&e))?;
     let mut entries = Vec::new();
     for (subject, _) in subjects {
         let key = subject.strip_prefix(&bucket.prefix).unwrap_or(&subject);
@@ -193,8 +215,8 @@ async fn entries(bucket: &kv::Store) -> Result<Vec<kv::Entry>> {
 }
 
 impl Entry {
-    /// Writes the encrypted run record as a heartbeat, unless the run is over. Holds the record's lock, so that nothing is written after
-    /// `forget`.
+    /// Writes the encrypted run record as a heartbeat, unless the run is over. Holds the record's
+    /// lock, so that nothing is written after `forget`.
     async fn write(&self) -> Result<()> {
         let record = self.record.lock().await;
         let Some(record) = record.as_ref() else { return Ok(()) };
@@ -204,14 +226,17 @@ impl Entry {
 }
 
 impl KeptRun {
-    /// Stops the heartbeat and purges the run's record, retrying for a while, so that no peer takes over a run that has ended.
+    /// Stops the heartbeat and purges the run's record, retrying for a while, so that no peer takes
+    /// over a run that has ended.
     pub(crate) async fn forget(&self) {
         self.beats.abort();
         let Some(record) = self.entry.record.lock().await.take() else { return };
         let began = Instant::now();
         // A cluster that has lost a server needs time to elect a leader. If the record remains, a
         // peer takes over the run and finds it finished.
-        while self.entry.bucket.purge(&record.run).await.is_err() && began.elapsed() < HEARTBEAT_TIMEOUT {
+        while self.entry.bucket.purge(&record.run).await.is_err()
+            && began.elapsed() < HEARTBEAT_TIMEOUT
+        {
             tokio::time::sleep(RETRY_DELAY).await;
         }
     }
@@ -231,7 +256,8 @@ impl LeftRun {
         claimed.map(|revision| self.revision = revision).is_ok()
     }
 
-    /// Purges the abandoned run's record, unless it was rewritten since it was read or claimed. Ignores errors.
+    /// Purges the abandoned run's record, unless it was rewritten since it was read or claimed.
+    /// Ignores errors.
     pub(crate) async fn forget(&self) {
         // A record that remains is examined again later.
         let _ = self.bucket.purge_expect_revision(&self.record.run, Some(self.revision)).await;
@@ -243,7 +269,10 @@ fn now() -> u64 {
 }
 
 /// Returns a Noise builder with this machine's private key, bound to the run's ID.
-fn builder<'a>(run: &'a str, own: &'a KeyPair) -> std::result::Result<snow::Builder<'a>, snow::Error> {
+fn builder<'a>(
+    run: &'a str,
+    own: &'a KeyPair,
+) -> std::result::Result<snow::Builder<'a>, snow::Error> {
     // Bind the ciphertext to its entry, so that the bus cannot move it to another.
     snow::Builder::new(NOISE.parse()?).local_private_key(&own.private)?.prologue(run.as_bytes())
 }
@@ -252,21 +281,29 @@ fn builder<'a>(run: &'a str, own: &'a KeyPair) -> std::result::Result<snow::Buil
 fn encrypt_record(record: &RunRecord, own: &KeyPair, peers: &[KeyLine]) -> Result<Vec<u8>> {
     let letter = encode(&Letter { protocol: PROTOCOL, written: now(), record: record.clone() });
     if letter.len() > MAX_RECORD_BYTES {
-        return Err(jetstream_error(&format!("the command has {} bytes, and {MAX_RECORD_BYTES} are the most", letter.len())));
+        return Err(jetstream_error(&format!(
+            "the command has {} bytes, and {MAX_RECORD_BYTES} are the most",
+            letter.len()
+        )));
     }
     let one = |peer: &KeyLine| {
-        let mut noise = builder(&record.run, own)?.remote_public_key(&peer.key)?.build_initiator()?;
+        let mut noise =
+            builder(&record.run, own)?.remote_public_key(&peer.key)?.build_initiator()?;
         let mut sealed = vec![0; letter.len() + 512];
         let length = noise.write_message(&letter, &mut sealed)?;
         sealed.truncate(length);
         Ok(Sealed(sealed))
     };
-    let letters = peers.iter().map(one).collect::<std::result::Result<Vec<Sealed>, snow::Error>>().map_err(|e| jetstream_error(&e))?;
+    let letters = peers
+        .iter()
+        .map(one)
+        .collect::<std::result::Result<Vec<Sealed>, snow::Error>>()
+        .map_err(|e| jetstream_error(&e))?;
     Ok(encode(&Letters(letters)))
 }
 
-/// Decrypts this machine's copy of a run record from a bucket entry. Returns `None` unless a peer wrote it, for this run and protocol
-/// version, within `MAX_RECORD_AGE`.
+/// Decrypts this machine's copy of a run record from a bucket entry. Returns `None` unless a peer
+/// wrote it, for this run and protocol version, within `MAX_RECORD_AGE`.
 fn decrypt_record(value: &[u8], run: &str, own: &KeyPair, peers: &[KeyLine]) -> Option<RunRecord> {
     let Letters(letters) = decode(value)?;
     let letter = letters.iter().find_map(|Sealed(sealed)| {
@@ -307,7 +344,9 @@ mod tests {
         };
         let value = encrypt_record(&record, &desk, &[line(&spare), line(&other)]).unwrap();
         assert!(!value.windows(6).any(|part| part == b"secret"));
-        let read = |own: &KeyPair, run: &str, from: &KeyPair| decrypt_record(&value, run, own, &[line(from)]);
+        let read = |own: &KeyPair, run: &str, from: &KeyPair| {
+            decrypt_record(&value, run, own, &[line(from)])
+        };
         assert_eq!(read(&spare, &record.run, &desk), Some(record.clone()));
         assert_eq!(read(&other, &record.run, &desk), Some(record.clone()));
         // Wrong recipient; untrusted writer; moved to another run's entry.
@@ -315,6 +354,9 @@ mod tests {
         assert_eq!(read(&spare, &record.run, &other), None);
         assert_eq!(read(&spare, "20260101T000000Z-0002", &desk), None);
         let long = RunRecord { arguments: vec!["x".repeat(MAX_RECORD_BYTES)], ..record };
-        assert!(encrypt_record(&long, &desk, &[line(&spare)]).unwrap_err().notes[0].contains("the most"));
+        assert!(
+            encrypt_record(&long, &desk, &[line(&spare)]).unwrap_err().notes[0]
+                .contains("the most")
+        );
     }
 }

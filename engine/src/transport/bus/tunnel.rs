@@ -147,7 +147,8 @@ impl Tunnel {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Encrypts a message into a packet that begins with its sequence number, which is also the nonce.
+    /// Encrypts a message into a packet that begins with its sequence number, which is also the
+    /// nonce.
     fn encrypt_packet(&self, number: u64, message: &[u8]) -> Option<Bytes> {
         let mut packet = vec![0; 8 + message.len() + 16];
         packet[..8].copy_from_slice(&number.to_le_bytes());
@@ -156,7 +157,8 @@ impl Tunnel {
         Some(packet.into())
     }
 
-    /// Decrypts a packet into its sequence number and message. Returns `None` if it fails authentication.
+    /// Decrypts a packet into its sequence number and message. Returns `None` if it fails
+    /// authentication.
     fn open(&self, packet: &[u8]) -> Option<(u64, Vec<u8>)> {
         let (number, sealed) = packet.split_first_chunk::<8>()?;
         let number = u64::from_le_bytes(*number);
@@ -179,7 +181,8 @@ impl Tunnel {
         }
     }
 
-    /// Handles an acknowledgement: drops the packets below `expected` from the resend queue and frees their room in the send window.
+    /// Handles an acknowledgement: drops the packets below `expected` from the resend queue and
+    /// frees their room in the send window.
     fn confirmed(&self, expected: u64) {
         let mut state = self.state();
         let (mut free, mut first) = (0, state.next - state.waiting.len() as u64);
@@ -197,8 +200,13 @@ impl Tunnel {
     }
 }
 
-/// Decrypts incoming packets, delivers their messages in order and acknowledges them, until the tunnel closes.
-async fn receive(tunnel: Arc<Tunnel>, mut inbox: Subscriber, deliver: mpsc::UnboundedSender<Vec<u8>>) {
+/// Decrypts incoming packets, delivers their messages in order and acknowledges them, until the
+/// tunnel closes.
+async fn receive(
+    tunnel: Arc<Tunnel>,
+    mut inbox: Subscriber,
+    deliver: mpsc::UnboundedSender<Vec<u8>>,
+) {
     let (mut expected, mut owed) = (0, 0);
     loop {
         let packet = tokio::select! {
@@ -243,7 +251,8 @@ async fn receive(tunnel: Arc<Tunnel>, mut inbox: Subscriber, deliver: mpsc::Unbo
     tunnel.close();
 }
 
-/// Resends unacknowledged packets, sends keepalives, and closes the tunnel when the other side is silent or absent for too long.
+/// Resends unacknowledged packets, sends keepalives, and closes the tunnel when the other side is
+/// silent or absent for too long.
 async fn maintain(tunnel: Arc<Tunnel>) {
     while !tunnel.is_over() {
         tokio::select! {
@@ -253,18 +262,29 @@ async fn maintain(tunnel: Arc<Tunnel>) {
         let (silent, idle, late, absent) = {
             let state = tunnel.state();
             let late = !state.waiting.is_empty() && state.moved.elapsed() > RETRANSMIT_AFTER;
-            (state.heard.elapsed(), state.sent.elapsed(), late, state.absent.is_some_and(|since| since.elapsed() > NO_RESPONDERS_TIMEOUT))
+            (
+                state.heard.elapsed(),
+                state.sent.elapsed(),
+                late,
+                state.absent.is_some_and(|since| since.elapsed() > NO_RESPONDERS_TIMEOUT),
+            )
         };
         if silent > SILENCE_TIMEOUT || absent {
             tracing::debug!(?silent, absent, "the peer is gone; closing the tunnel");
             tunnel.close();
         } else if late {
             let _turn = tunnel.turn.lock().await;
-            let waiting: Vec<Bytes> = tunnel.state().waiting.iter().map(|(packet, _)| packet.clone()).collect();
+            let waiting: Vec<Bytes> =
+                tunnel.state().waiting.iter().map(|(packet, _)| packet.clone()).collect();
             tracing::debug!(packets = waiting.len(), "retransmitting unacknowledged packets");
             for packet in waiting {
                 // With a reply subject, NATS reports if there are no responders.
-                if tunnel.client.publish_with_reply(tunnel.to.clone(), tunnel.own.clone(), packet).await.is_err() {
+                if tunnel
+                    .client
+                    .publish_with_reply(tunnel.to.clone(), tunnel.own.clone(), packet)
+                    .await
+                    .is_err()
+                {
                     return tunnel.close();
                 }
             }

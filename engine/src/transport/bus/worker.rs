@@ -3,7 +3,10 @@
 
 use super::client::BusAddress;
 use super::keys::{BusFolder, KeyLine, KeyPair, NOISE, checked_name, subject_part};
-use super::messages::{Announcement, FromWorker, Hello, PROTOCOL, Stream, ToWorker, Trouble, WORKERS, Welcome, decode, encode};
+use super::messages::{
+    Announcement, FromWorker, Hello, PROTOCOL, Stream, ToWorker, Trouble, WORKERS, Welcome, decode,
+    encode,
+};
 use super::pieces::Received;
 use super::streams::ROOM;
 use super::tunnel::{PIECE, Tunnel};
@@ -68,9 +71,14 @@ pub async fn serve(options: WorkerOptions, ready: impl FnOnce()) -> Result<()> {
     let key = folder.key()?;
     folder.controllers()?;
     let client = options.address.connect(&options.name).await?;
-    let system = |e: async_nats::SubscribeError| Box::new(Diagnostic::new(Kind::System, "the bus refuses this worker").note(e.to_string()));
+    let system = |e: async_nats::SubscribeError| {
+        Box::new(Diagnostic::new(Kind::System, "the bus refuses this worker").note(e.to_string()))
+    };
     let mut asked = client.subscribe(WORKERS).await.map_err(system)?;
-    let mut greeted = client.subscribe(format!("engine.worker.{}", subject_part(&options.name))).await.map_err(system)?;
+    let mut greeted = client
+        .subscribe(format!("engine.worker.{}", subject_part(&options.name)))
+        .await
+        .map_err(system)?;
     let program = std::env::current_exe().unwrap_or_default();
     let worker = Arc::new(Worker {
         name: options.name,
@@ -103,7 +111,13 @@ impl Worker {
             Reach::Site(site) => (site.clone(), false),
             Reach::ThisHost => (None, true),
         };
-        let announcement = Announcement { name: self.name.clone(), key: self.key.public.clone(), site, is_host, protocol: PROTOCOL };
+        let announcement = Announcement {
+            name: self.name.clone(),
+            key: self.key.public.clone(),
+            site,
+            is_host,
+            protocol: PROTOCOL,
+        };
         // If this is lost, the controller queries again.
         let _ = self.client.publish(reply, encode(&announcement).into()).await;
     }
@@ -127,7 +141,9 @@ impl Worker {
         if self.client.publish(reply, encode(&welcome).into()).await.is_err() {
             return;
         }
-        if let Ok((tunnel, messages)) = Tunnel::begin(self.client.clone(), handshake, inbox, to, own) {
+        if let Ok((tunnel, messages)) =
+            Tunnel::begin(self.client.clone(), handshake, inbox, to, own)
+        {
             Service::new(self, tunnel).listen(messages).await;
         }
     }
@@ -146,9 +162,13 @@ impl Worker {
         if hello.id.len() != 32 || !hello.id.bytes().all(|b| b.is_ascii_hexdigit()) {
             return Err("it does not understand this controller".into());
         }
-        let refuse = |e: snow::Error| format!("it cannot open the greeting ({e}): has this controller its present key?");
+        let refuse = |e: snow::Error| {
+            format!("it cannot open the greeting ({e}): has this controller its present key?")
+        };
         let builder = snow::Builder::new(NOISE.parse().map_err(refuse)?);
-        let keyed = builder.local_private_key(&self.key.private).and_then(|b| b.prologue(hello.id.as_bytes()));
+        let keyed = builder
+            .local_private_key(&self.key.private)
+            .and_then(|b| b.prologue(hello.id.as_bytes()));
         let mut handshake = keyed.and_then(snow::Builder::build_responder).map_err(refuse)?;
         let mut nothing = vec![0; hello.noise.len()];
         handshake.read_message(&hello.noise, &mut nothing).map_err(refuse)?;
@@ -156,7 +176,10 @@ impl Worker {
         // Reread the file each time, so that removing a key revokes it for new connections.
         let trusted = self.folder.controllers().map_err(|e| e.summary.clone())?;
         if !trusted.iter().any(|line: &KeyLine| line.key == key) {
-            return Err(format!("it does not trust this controller: {} is not in its file `controllers`", BASE64.encode(&key)));
+            return Err(format!(
+                "it does not trust this controller: {} is not in its file `controllers`",
+                BASE64.encode(&key)
+            ));
         }
         let mut noise = vec![0; 1024];
         let length = handshake.write_message(&[], &mut noise).map_err(refuse)?;
@@ -173,7 +196,10 @@ impl Worker {
                 Transport::open(connection, &self.program).await
             }
             (Reach::ThisHost, ConnectionKind::Bus(_)) => Ok(Transport::Local),
-            _ => Err(Box::new(Diagnostic::new(Kind::Unreachable, format!("`{}` does not lead to {}", self.name, connection.host)))),
+            _ => Err(Box::new(Diagnostic::new(
+                Kind::Unreachable,
+                format!("`{}` does not lead to {}", self.name, connection.host),
+            ))),
         }
     }
 }
@@ -209,27 +235,38 @@ impl Service {
         let mut received = Received::default();
         while let Some(message) = messages.recv().await {
             match decode(&message) {
-                Some(ToWorker::Connect { route, connection }) => drop(tokio::spawn(self.clone().connect(route, *connection))),
+                Some(ToWorker::Connect { route, connection }) => {
+                    drop(tokio::spawn(self.clone().connect(route, *connection)))
+                }
                 Some(ToWorker::Start { route, channel, script }) => {
                     // Input may arrive before the command has started.
                     let (input, pieces) = mpsc::unbounded_channel();
                     let rooms = [(); 2].map(|()| Arc::new(Semaphore::new(ROOM)));
-                    lock(&self.channels).insert(channel, Program { input: Some(input), rooms: rooms.clone() });
+                    lock(&self.channels)
+                        .insert(channel, Program { input: Some(input), rooms: rooms.clone() });
                     tokio::spawn(self.clone().start(route, channel, script, pieces, rooms));
                 }
                 Some(ToWorker::Input { channel, piece }) => {
                     let Some(data) = received.bytes(piece) else { break };
-                    if let Some(input) = lock(&self.channels).get(&channel).and_then(|program| program.input.as_ref()) {
+                    if let Some(input) = lock(&self.channels)
+                        .get(&channel)
+                        .and_then(|program| program.input.as_ref())
+                    {
                         // The command may have exited.
                         let _ = input.send(data);
                     }
                 }
                 Some(ToWorker::InputEnd { channel }) => {
-                    lock(&self.channels).get_mut(&channel).into_iter().for_each(|program| program.input = None);
+                    lock(&self.channels)
+                        .get_mut(&channel)
+                        .into_iter()
+                        .for_each(|program| program.input = None);
                 }
                 Some(ToWorker::Room { channel, stream, bytes }) => {
                     let channels = lock(&self.channels);
-                    channels.get(&channel).into_iter().for_each(|program| program.rooms[stream as usize].add_permits(bytes as usize));
+                    channels.get(&channel).into_iter().for_each(|program| {
+                        program.rooms[stream as usize].add_permits(bytes as usize)
+                    });
                 }
                 Some(ToWorker::Shut { route }) => {
                     if let Some(way) = lock(&self.routes).remove(&route) {
@@ -255,16 +292,23 @@ impl Service {
         self.send_to_controller(&FromWorker::Answer { number, trouble }).await;
     }
 
-    /// Connects to a host, stores the connection under `route`, and reports the outcome to the controller.
+    /// Connects to a host, stores the connection under `route`, and reports the outcome to the
+    /// controller.
     async fn connect(self: Arc<Self>, route: u32, connection: Connection) {
         let opened = self.worker.connect(&connection).await.map(|transport| {
-            lock(&self.routes).insert(route, Arc::new(HostConnection { connection, transport: tokio::sync::Mutex::new(transport) }));
+            lock(&self.routes).insert(
+                route,
+                Arc::new(HostConnection {
+                    connection,
+                    transport: tokio::sync::Mutex::new(transport),
+                }),
+            );
         });
         self.answer(route, opened).await;
     }
 
-    /// Runs a script on the host of `route`, relays its streams to and from the controller, and reports its exit code (255 if the
-    /// connection is lost).
+    /// Runs a script on the host of `route`, relays its streams to and from the controller, and
+    /// reports its exit code (255 if the connection is lost).
     async fn start(
         self: Arc<Self>,
         route: u32,
@@ -276,7 +320,9 @@ impl Service {
         let way = lock(&self.routes).get(&route).cloned();
         let begun = match way {
             Some(way) => self.begin(&way, &script).await,
-            None => Err(Box::new(Diagnostic::new(Kind::Unreachable, "this host was not connected to"))),
+            None => {
+                Err(Box::new(Diagnostic::new(Kind::Unreachable, "this host was not connected to")))
+            }
         };
         let (transport, program) = match begun {
             Ok(begun) => begun,
@@ -290,8 +336,20 @@ impl Service {
         let heard = Arc::new(Notify::new());
         tokio::spawn(self.clone().write(channel, pieces, stdin));
         let [output_room, errors_room] = rooms;
-        let output = tokio::spawn(self.clone().read(channel, Stream::Output, stdout, output_room, heard.clone()));
-        let errors = tokio::spawn(self.clone().read(channel, Stream::Errors, stderr, errors_room, heard.clone()));
+        let output = tokio::spawn(self.clone().read(
+            channel,
+            Stream::Output,
+            stdout,
+            output_room,
+            heard.clone(),
+        ));
+        let errors = tokio::spawn(self.clone().read(
+            channel,
+            Stream::Errors,
+            stderr,
+            errors_room,
+            heard.clone(),
+        ));
         let code = tokio::select! {
             code = ending => code,
             // A dead host produces no output at all.
@@ -315,7 +373,8 @@ impl Service {
     async fn begin(&self, way: &HostConnection, script: &str) -> Result<(Transport, Channel)> {
         let host = &way.connection.host;
         let mut transport = way.transport.lock().await;
-        let started = if transport.alive().await { transport.start(host, script).await.ok() } else { None };
+        let started =
+            if transport.alive().await { transport.start(host, script).await.ok() } else { None };
         if let Some(program) = started {
             return Ok((transport.clone(), program));
         }
@@ -325,8 +384,14 @@ impl Service {
         Ok((transport.clone(), transport.start(host, script).await?))
     }
 
-    /// Writes the controller's input to a program's stdin, granting flow-control credit for each piece, and closes it at the end.
-    async fn write(self: Arc<Self>, channel: u32, mut pieces: mpsc::UnboundedReceiver<Vec<u8>>, mut stdin: impl AsyncWrite + Unpin) {
+    /// Writes the controller's input to a program's stdin, granting flow-control credit for each
+    /// piece, and closes it at the end.
+    async fn write(
+        self: Arc<Self>,
+        channel: u32,
+        mut pieces: mpsc::UnboundedReceiver<Vec<u8>>,
+        mut stdin: impl AsyncWrite + Unpin,
+    ) {
         while let Some(piece) = pieces.recv().await {
             // If the command has stopped reading, its exit status reports why.
             let _ = stdin.write_all(&piece).await;
@@ -338,7 +403,8 @@ impl Service {
         let _ = stdin.shutdown().await;
     }
 
-    /// Forwards a program's stdout or stderr to the controller, as flow control allows, and notifies `heard` of any output.
+    /// Forwards a program's stdout or stderr to the controller, as flow control allows, and
+    /// notifies `heard` of any output.
     async fn read(
         self: Arc<Self>,
         channel: u32,
@@ -355,7 +421,14 @@ impl Service {
                 () = self.tunnel.ended() => return,
             };
             room.into_iter().for_each(tokio::sync::SemaphorePermit::forget);
-            if !self.send_to_controller(&FromWorker::Output { channel, stream, data: buffer[..length].to_vec() }).await {
+            if !self
+                .send_to_controller(&FromWorker::Output {
+                    channel,
+                    stream,
+                    data: buffer[..length].to_vec(),
+                })
+                .await
+            {
                 return;
             }
         }

@@ -19,17 +19,23 @@ impl Accounts<'_> {
         // On some systems only root can read this file. Other users cannot create accounts anyway.
         let useradd = self.text("/etc/default/useradd").unwrap_or_default();
         let setting = |name: &str| {
-            let value = useradd.lines().rev().find_map(|line| line.trim().strip_prefix(name)?.strip_prefix('='))?;
+            let value = useradd
+                .lines()
+                .rev()
+                .find_map(|line| line.trim().strip_prefix(name)?.strip_prefix('='))?;
             Some(value.trim().to_owned()).filter(|value| !value.is_empty())
         };
         // BusyBox's `adduser` always creates a group.
-        let has_own_group =
-            !has("useradd") || self.login_setting("USERGROUPS_ENAB")?.is_some_and(|value| value.eq_ignore_ascii_case("yes"));
+        let has_own_group = !has("useradd")
+            || self
+                .login_setting("USERGROUPS_ENAB")?
+                .is_some_and(|value| value.eq_ignore_ascii_case("yes"));
         Ok(UserDefaults {
             home_base: setting("HOME").unwrap_or_else(|| "/home".into()),
             shell: setting("SHELL").unwrap_or_default(),
             skeleton: setting("SKEL").unwrap_or_else(|| "/etc/skel".into()),
-            shared_group: (!has_own_group).then(|| setting("GROUP").unwrap_or_else(|| "100".into())),
+            shared_group: (!has_own_group)
+                .then(|| setting("GROUP").unwrap_or_else(|| "100".into())),
         })
     }
 

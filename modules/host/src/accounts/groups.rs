@@ -37,26 +37,41 @@ impl Accounts<'_> {
     pub fn group(&mut self, name: &str) -> Result<Option<Group>, ModuleError> {
         if let Some(state) = self.host.remembered(GROUP, name) {
             let gid = state.get("gid").and_then(Value::as_int).map(|g| g as u32);
-            return Ok((!matches!(state, Value::Null)).then(|| Group { name: name.to_string(), gid }));
+            return Ok(
+                (!matches!(state, Value::Null)).then(|| Group { name: name.to_string(), gid })
+            );
         }
         let mut groups = parse_group(&self.text("/etc/group")?);
         if !groups.iter().any(|g| g.name == name) {
-            groups.extend(self.elsewhere("group", name).map(|t| parse_group(&t)).unwrap_or_default());
+            groups
+                .extend(self.elsewhere("group", name).map(|t| parse_group(&t)).unwrap_or_default());
         }
         let number = name.parse::<u32>().ok();
-        let found = groups.iter().find(|g| g.name == name).or_else(|| groups.iter().find(|g| Some(g.gid) == number));
+        let found = groups
+            .iter()
+            .find(|g| g.name == name)
+            .or_else(|| groups.iter().find(|g| Some(g.gid) == number));
         Ok(found.map(|g| Group { name: g.name.clone(), gid: Some(g.gid) }))
     }
 
     /// Returns the name of the group with this GID, if there is one.
     pub fn group_name(&mut self, gid: u32) -> Result<Option<String>, ModuleError> {
-        Ok(parse_group(&self.text("/etc/group")?).into_iter().find(|g| g.gid == gid).map(|g| g.name))
+        Ok(parse_group(&self.text("/etc/group")?)
+            .into_iter()
+            .find(|g| g.gid == gid)
+            .map(|g| g.name))
     }
 
     /// Creates or updates the group to match `desired`.
-    pub fn converge_group(&mut self, name: &str, desired: &DesiredGroup) -> Result<Group, ModuleError> {
+    pub fn converge_group(
+        &mut self,
+        name: &str,
+        desired: &DesiredGroup,
+    ) -> Result<Group, ModuleError> {
         self.host.declare(GROUP, name, false);
-        let Some(found) = self.group(name)?.filter(|g| g.name == name) else { return self.create_group(name, desired) };
+        let Some(found) = self.group(name)?.filter(|g| g.name == name) else {
+            return self.create_group(name, desired);
+        };
         let Some(gid) = desired.gid.filter(|g| found.gid != Some(*g)) else { return Ok(found) };
         self.require_free(GROUP, name, desired.gid, desired.non_unique)?;
         self.host.record(Change::new(Action::Update, GROUP, name).field("gid", found.gid, gid));
@@ -72,10 +87,16 @@ impl Accounts<'_> {
         self.require_name(GROUP, name)?;
         self.require_free(GROUP, name, desired.gid, desired.non_unique)?;
         let gid = desired.gid.map_or_else(|| Value::unknown(format!("gid of {name}")), Value::from);
-        let change = self.host.or_brought(Change::new(Action::Create, GROUP, name).field("gid", Value::Null, gid), HostObject::Group(name));
+        let change = self.host.or_brought(
+            Change::new(Action::Create, GROUP, name).field("gid", Value::Null, gid),
+            HostObject::Group(name),
+        );
         self.host.record(change);
-        let program =
-            ["lgroupadd", "groupadd", "addgroup"].into_iter().skip(usize::from(!desired.local)).find(|p| has(p)).unwrap_or("groupadd");
+        let program = ["lgroupadd", "groupadd", "addgroup"]
+            .into_iter()
+            .skip(usize::from(!desired.local))
+            .find(|p| has(p))
+            .unwrap_or("groupadd");
         let mut argv = vec![program.to_string()];
         if let Some(gid) = desired.gid {
             argv.extend(["-g".into(), gid.to_string()]);
@@ -94,7 +115,8 @@ impl Accounts<'_> {
         self.group_after_change(name, desired.gid)
     }
 
-    /// Returns the group after a change: re-read and verified in an apply, or recorded in the overlay in a plan.
+    /// Returns the group after a change: re-read and verified in an apply, or recorded in the
+    /// overlay in a plan.
     fn group_after_change(&mut self, name: &str, gid: Option<u32>) -> Result<Group, ModuleError> {
         if !self.host.is_live() {
             self.host.overlay().set_state(GROUP, name, Value::map([("gid", gid.into())]));
@@ -111,9 +133,16 @@ impl Accounts<'_> {
         if !desired.force && has("groupdel") {
             self.require_no_primary(&found)?;
         }
-        self.host.record(Change::new(Action::Delete, GROUP, name).field("gid", found.gid, Value::Null));
-        let program =
-            ["lgroupdel", "groupdel", "delgroup"].into_iter().skip(usize::from(!desired.local)).find(|p| has(p)).unwrap_or("groupdel");
+        self.host.record(Change::new(Action::Delete, GROUP, name).field(
+            "gid",
+            found.gid,
+            Value::Null,
+        ));
+        let program = ["lgroupdel", "groupdel", "delgroup"]
+            .into_iter()
+            .skip(usize::from(!desired.local))
+            .find(|p| has(p))
+            .unwrap_or("groupdel");
         let mut argv = vec![program.to_string()];
         argv.extend((desired.force && program == "groupdel").then(|| "-f".to_string()));
         argv.push(name.to_string());

@@ -8,16 +8,31 @@ use protocol::outcome::ModuleError;
 use std::path::{Path, PathBuf};
 
 impl Accounts<'_> {
-    /// Adds a new user's home directory, with a copy of the skeleton, to the plan's overlay unless it exists.
-    pub(super) fn predict_home(&mut self, user: &User, desired: &DesiredUser, default_skeleton: &str) -> Result<(), ModuleError> {
+    /// Adds a new user's home directory, with a copy of the skeleton, to the plan's overlay unless
+    /// it exists.
+    pub(super) fn predict_home(
+        &mut self,
+        user: &User,
+        desired: &DesiredUser,
+        default_skeleton: &str,
+    ) -> Result<(), ModuleError> {
         let home = self.host.files().followed(Path::new(&user.entry.home))?;
         if self.host.files().look(&home)?.is_some() {
             return Ok(());
         }
         let group = self.primary_group_of(user);
-        let (uid, gid) = (self.host.names().owner(&user.entry.name)?, self.host.names().owning_group(&group)?);
+        let (uid, gid) =
+            (self.host.names().owner(&user.entry.name)?, self.host.names().owning_group(&group)?);
         let mode = self.home_mode(desired)?;
-        let node = Node { kind: NodeKind::Directory, mode, uid, gid, times: (0.0, 0.0), flags: None, supposed: None };
+        let node = Node {
+            kind: NodeKind::Directory,
+            mode,
+            uid,
+            gid,
+            times: (0.0, 0.0),
+            flags: None,
+            supposed: None,
+        };
         if let Some(by) = self.host.overlay().plausible_maker_of(&home).map(str::to_owned) {
             // `useradd` does not modify a home directory that already exists.
             let supposed = Some(Supposed { by, mode: true, owner: true, group: true });
@@ -26,11 +41,17 @@ impl Accounts<'_> {
         }
         for parent in home.ancestors().skip(1).collect::<Vec<_>>().into_iter().rev() {
             if self.host.files().look(parent)?.is_none() {
-                self.host.overlay().nodes.insert(parent.to_path_buf(), Some(Node { mode: 0o755, uid: 0, gid: 0, ..node.clone() }));
+                self.host.overlay().nodes.insert(
+                    parent.to_path_buf(),
+                    Some(Node { mode: 0o755, uid: 0, gid: 0, ..node.clone() }),
+                );
             }
         }
         self.host.overlay().put(home.clone(), node.clone());
-        let skeleton = self.host.files().followed(Path::new(desired.skeleton.as_deref().unwrap_or(default_skeleton)))?;
+        let skeleton = self
+            .host
+            .files()
+            .followed(Path::new(desired.skeleton.as_deref().unwrap_or(default_skeleton)))?;
         self.predict_copy(&skeleton, &home, &node)
     }
 
@@ -46,11 +67,17 @@ impl Accounts<'_> {
             let kind = match stat.kind {
                 FileKind::Directory => NodeKind::Directory,
                 FileKind::Link => NodeKind::Link(stat.target.unwrap_or_default()),
-                FileKind::File if unknown_because.is_some() => NodeKind::File(LargeContent::default()),
-                FileKind::File => NodeKind::File(self.host.files().bulk(&source)?.unwrap_or_default()),
+                FileKind::File if unknown_because.is_some() => {
+                    NodeKind::File(LargeContent::default())
+                }
+                FileKind::File => {
+                    NodeKind::File(self.host.files().bulk(&source)?.unwrap_or_default())
+                }
                 _ => continue,
             };
-            self.host.overlay().put(target.clone(), Node { kind, mode: stat.mode, ..owner.clone() });
+            self.host
+                .overlay()
+                .put(target.clone(), Node { kind, mode: stat.mode, ..owner.clone() });
             self.host.overlay().open.extend(unknown_because.map(|why| (target.clone(), why)));
             self.predict_copy(&source, &target, owner)?;
         }
@@ -60,19 +87,34 @@ impl Accounts<'_> {
     /// Returns the mode of a new home directory, based on the task's umask or `/etc/login.defs`.
     fn home_mode(&mut self, desired: &DesiredUser) -> Result<u32, ModuleError> {
         let octal = |text: String| u32::from_str_radix(text.trim(), 8).ok();
-        let umask = desired.umask.clone().or(self.login_setting("UMASK")?).and_then(octal).unwrap_or(0o022);
-        Ok(self.login_setting("HOME_MODE")?.filter(|_| desired.umask.is_none()).and_then(octal).unwrap_or(0o777 & !umask))
+        let umask =
+            desired.umask.clone().or(self.login_setting("UMASK")?).and_then(octal).unwrap_or(0o022);
+        Ok(self
+            .login_setting("HOME_MODE")?
+            .filter(|_| desired.umask.is_none())
+            .and_then(octal)
+            .unwrap_or(0o777 & !umask))
     }
 
     /// Creates a user's missing home directory and populates it from the skeleton.
-    pub(super) fn restore_home(&mut self, user: &User, desired: &DesiredUser) -> Result<(), ModuleError> {
+    pub(super) fn restore_home(
+        &mut self,
+        user: &User,
+        desired: &DesiredUser,
+    ) -> Result<(), ModuleError> {
         let home = PathBuf::from(&user.entry.home);
-        if !desired.create_home || !home.is_absolute() || self.host.files().stat_followed(&home)?.is_some() {
+        if !desired.create_home
+            || !home.is_absolute()
+            || self.host.files().stat_followed(&home)?.is_some()
+        {
             return Ok(());
         }
         let mode = self.home_mode(desired)?;
         if let Some(parent) = home.parent() {
-            self.host.files().converge(parent, &Desired { entry: Some(Entry::Directory), follow: true, ..Desired::default() })?;
+            self.host.files().converge(
+                parent,
+                &Desired { entry: Some(Entry::Directory), follow: true, ..Desired::default() },
+            )?;
         }
         let owner = if user.planned { user.entry.name.clone() } else { user.entry.uid.to_string() };
         let group = self.primary_group_of(user);
@@ -90,7 +132,12 @@ impl Accounts<'_> {
 
     /// Recursively copies the skeleton directory `from` into `to`. `owned` supplies each entry's
     /// owner and mode.
-    fn fill_home(&mut self, from: &Path, to: &Path, owned: &dyn Fn(Entry, Option<u32>) -> Desired) -> Result<(), ModuleError> {
+    fn fill_home(
+        &mut self,
+        from: &Path,
+        to: &Path,
+        owned: &dyn Fn(Entry, Option<u32>) -> Desired,
+    ) -> Result<(), ModuleError> {
         if self.host.files().stat_followed(from)?.is_none_or(|s| s.kind != FileKind::Directory) {
             return Ok(());
         }
@@ -99,7 +146,9 @@ impl Accounts<'_> {
             let Some(stat) = self.host.files().stat(&source)? else { continue };
             match stat.kind {
                 FileKind::Directory => {
-                    self.host.files().converge(&target, &owned(Entry::Directory, Some(stat.mode)))?;
+                    self.host
+                        .files()
+                        .converge(&target, &owned(Entry::Directory, Some(stat.mode)))?;
                     self.fill_home(&source, &target, owned)?;
                 }
                 FileKind::Link => {
@@ -108,7 +157,10 @@ impl Accounts<'_> {
                 }
                 FileKind::File => {
                     let content = self.host.files().read(&source)?.unwrap_or_default();
-                    self.host.files().converge(&target, &owned(Entry::File(Content::of(content)), Some(stat.mode)))?;
+                    self.host.files().converge(
+                        &target,
+                        &owned(Entry::File(Content::of(content)), Some(stat.mode)),
+                    )?;
                 }
                 _ => {}
             }

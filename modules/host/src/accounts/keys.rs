@@ -43,25 +43,46 @@ impl Accounts<'_> {
         self.host.files().refuse_lure(&file)?;
         if key.force || self.host.files().stat(&file)?.is_none() {
             if !key.force && self.host.files().stat(&public)?.is_some() {
-                let failure = Failure::new(format!("there is a public key {} without its private key", public.display()));
+                let failure = Failure::new(format!(
+                    "there is a public key {} without its private key",
+                    public.display()
+                ));
                 return Err(failure.hint("`force: true` replaces it").into());
             }
-            self.host.record(Change::new(Action::Create, "ssh_key", file.to_string_lossy()).field("type", Value::Null, key.kind.as_str()));
+            self.host.record(Change::new(Action::Create, "ssh_key", file.to_string_lossy()).field(
+                "type",
+                Value::Null,
+                key.kind.as_str(),
+            ));
             if !self.host.is_live() {
                 return Ok(KeyFound { file, ..KeyFound::default() });
             }
             self.generate_key_pair(user, key, &file)?;
         }
-        let text = self.host.files().read(&public)?.map(|b| String::from_utf8_lossy(&b).trim().to_string());
-        let said = self.host.query(&Command::new(["ssh-keygen", "-l", "-f", &public.to_string_lossy()])).ok();
+        let text = self
+            .host
+            .files()
+            .read(&public)?
+            .map(|b| String::from_utf8_lossy(&b).trim().to_string());
+        let said = self
+            .host
+            .query(&Command::new(["ssh-keygen", "-l", "-f", &public.to_string_lossy()]))
+            .ok();
         let fingerprint = said.filter(|o| o.success()).map(|o| o.text().trim().to_string());
         Ok(KeyFound { file, public: text, fingerprint })
     }
 
     /// Generates the key pair at `file` with `ssh-keygen`, creating its directory if needed, and
     /// makes the user their owner.
-    fn generate_key_pair(&mut self, user: &User, key: &KeyPair, file: &Path) -> Result<(), ModuleError> {
-        let failed = |what: &Path, e: std::io::Error| ModuleError::failed(format!("cannot make {}: {e}", what.display()));
+    fn generate_key_pair(
+        &mut self,
+        user: &User,
+        key: &KeyPair,
+        file: &Path,
+    ) -> Result<(), ModuleError> {
+        let failed = |what: &Path, e: std::io::Error| {
+            ModuleError::failed(format!("cannot make {}: {e}", what.display()))
+        };
         if let Some(folder) = file.parent().filter(|f| !f.exists()) {
             use std::os::unix::fs::DirBuilderExt;
             std::fs::DirBuilder::new().mode(0o700).create(folder).map_err(|e| failed(folder, e))?;
@@ -74,7 +95,10 @@ impl Accounts<'_> {
             let _ = std::fs::remove_file(file);
             let _ = std::fs::remove_file(&public);
         }
-        let mut argv: Vec<String> = ["ssh-keygen", "-q", "-t", &key.kind, "-C", &key.comment, "-f", &path].map(String::from).to_vec();
+        let mut argv: Vec<String> =
+            ["ssh-keygen", "-q", "-t", &key.kind, "-C", &key.comment, "-f", &path]
+                .map(String::from)
+                .to_vec();
         if key.bits > 0 {
             argv.extend(["-b".into(), key.bits.to_string()]);
         }
@@ -93,8 +117,9 @@ impl Accounts<'_> {
 
 /// Sets a path's owner and group to the user's, without following a symlink.
 fn chown_to_user(path: &Path, user: &User) -> Result<(), ModuleError> {
-    std::os::unix::fs::lchown(path, Some(user.entry.uid), Some(user.entry.gid))
-        .map_err(|e| ModuleError::failed(format!("cannot give {} to {}: {e}", path.display(), user.entry.name)))
+    std::os::unix::fs::lchown(path, Some(user.entry.uid), Some(user.entry.gid)).map_err(|e| {
+        ModuleError::failed(format!("cannot give {} to {}: {e}", path.display(), user.entry.name))
+    })
 }
 
 #[cfg(test)]
@@ -107,14 +132,34 @@ mod tests {
         let mut bench = TestHost::new();
         let file = bench.path("key");
         let (uid, gid) = (rustix::process::getuid().as_raw(), rustix::process::getgid().as_raw());
-        let user = User { entry: super::super::PasswdEntry { uid, gid, ..Default::default() }, ..User::default() };
+        let user = User {
+            entry: super::super::PasswdEntry { uid, gid, ..Default::default() },
+            ..User::default()
+        };
         let passphrase = Some("open sesame".to_string());
-        let key = KeyPair { file: file.clone(), kind: "ed25519".into(), bits: 0, comment: "c".into(), passphrase, force: false };
+        let key = KeyPair {
+            file: file.clone(),
+            kind: "ed25519".into(),
+            bits: 0,
+            comment: "c".into(),
+            passphrase,
+            force: false,
+        };
         bench.host.begin(true, Vec::new());
         bench.host.accounts().converge_key(&user, &key).expect("a key");
-        let opens = |with: &str| bench.host.query(&Command::new(["ssh-keygen", "-y", "-P", with, "-f", &file.to_string_lossy()]));
+        let opens = |with: &str| {
+            bench.host.query(&Command::new([
+                "ssh-keygen",
+                "-y",
+                "-P",
+                with,
+                "-f",
+                &file.to_string_lossy(),
+            ]))
+        };
         let answers = ["open sesame", "another", ""].map(opens);
-        let answers: Vec<bool> = answers.into_iter().map(|output| output.expect("an answer").success()).collect();
+        let answers: Vec<bool> =
+            answers.into_iter().map(|output| output.expect("an answer").success()).collect();
         assert_eq!(answers, [true, false, false]);
     }
 }

@@ -40,7 +40,8 @@ impl Kind {
     fn database(self) -> &'static str {
         if self == Kind::User { "passwd" } else { "group" }
     }
-    /// Returns the overlay's kind for accounts that do not exist yet, but that an earlier task of the plan may create.
+    /// Returns the overlay's kind for accounts that do not exist yet, but that an earlier task of
+    /// the plan may create.
     fn awaited(self) -> &'static str {
         if self == Kind::User { "awaited user" } else { "awaited group" }
     }
@@ -49,7 +50,12 @@ impl Kind {
         let id = fields.get(2)?.parse().ok()?;
         let name = fields.first().filter(|name| !name.is_empty())?.to_string();
         match self {
-            Kind::User => Some(Account { name, id, group: fields.get(3)?.parse().ok()?, home: fields.get(5).map(PathBuf::from) }),
+            Kind::User => Some(Account {
+                name,
+                id,
+                group: fields.get(3)?.parse().ok()?,
+                home: fields.get(5).map(PathBuf::from),
+            }),
             Kind::Group => Some(Account { name, id, group: id, home: None }),
         }
     }
@@ -115,8 +121,8 @@ impl<'a> Names<'a> {
         self.group_id(group)?.map_or_else(|| self.awaited(Kind::Group, group), Ok)
     }
 
-    /// Handles an account that the host lacks. In a plan where its name is unknown or an earlier task may create it, returns a placeholder
-    /// ID or `ModuleError::Unknown`; otherwise fails.
+    /// Handles an account that the host lacks. In a plan where its name is unknown or an earlier
+    /// task may create it, returns a placeholder ID or `ModuleError::Unknown`; otherwise fails.
     fn awaited(&mut self, kind: Kind, name: &str) -> Result<u32, ModuleError> {
         // In a plan, the name itself may be known only after apply.
         if !self.host.live && name.contains(GAP) {
@@ -124,18 +130,22 @@ impl<'a> Names<'a> {
             return Ok(placeholder_id(name));
         }
         let word = kind.word();
-        let thing = if kind == Kind::User { HostObject::User(name) } else { HostObject::Group(name) };
+        let thing =
+            if kind == Kind::User { HostObject::User(name) } else { HostObject::Group(name) };
         match self.host.overlay.provider_of(thing).map(str::to_owned).filter(|_| !self.host.live) {
             Some(_) if self.host.supposes() => {
                 self.host.overlay.set_state(kind.awaited(), name, Value::Null);
                 Ok(placeholder_id(name))
             }
-            Some(what) => Err(ModuleError::Unknown(format!("the {word} `{name}` may be made by {what}"))),
+            Some(what) => {
+                Err(ModuleError::Unknown(format!("the {word} `{name}` may be made by {what}")))
+            }
             None => Err(Names::missing(word, name)),
         }
     }
 
-    /// Returns the error that a user or group (`word`) does not exist, with Ansible's `chown failed` or `chgrp failed` as `msg`.
+    /// Returns the error that a user or group (`word`) does not exist, with Ansible's
+    /// `chown failed` or `chgrp failed` as `msg`.
     fn missing(word: &str, name: &str) -> ModuleError {
         let tool = if word == "user" { "chown" } else { "chgrp" };
         Failure::new(format!("there is no {word} `{name}` on this host"))
@@ -144,20 +154,25 @@ impl<'a> Names<'a> {
             .into()
     }
 
-    /// Returns the account's state in the plan's overlay, or `None` if it has none or this is an apply.
+    /// Returns the account's state in the plan's overlay, or `None` if it has none or this is an
+    /// apply.
     fn planned(&self, kind: Kind, name: &str) -> Option<&Value> {
         if self.host.live { None } else { self.host.overlay.state(kind.word(), name) }
     }
 
-    /// Resolves an account's name or number to its ID, looking at the plan's overlay first. An account that the plan creates without an ID
-    /// gets a placeholder.
+    /// Resolves an account's name or number to its ID, looking at the plan's overlay first. An
+    /// account that the plan creates without an ID gets a placeholder.
     fn id(&mut self, kind: Kind, name: &str) -> Result<Option<u32>, ModuleError> {
         let state = self.planned(kind, name).cloned();
         if state.as_ref().is_some_and(is_absent) {
             return Ok(None);
         }
         let key = if kind == Kind::User { "uid" } else { "gid" };
-        let declared = state.as_ref().and_then(|s| s.get(key)).and_then(Value::as_int).and_then(|id| u32::try_from(id).ok());
+        let declared = state
+            .as_ref()
+            .and_then(|s| s.get(key))
+            .and_then(Value::as_int)
+            .and_then(|id| u32::try_from(id).ok());
         if declared.is_some() {
             return Ok(declared);
         }
@@ -167,7 +182,8 @@ impl<'a> Names<'a> {
         Ok(state.map(|_| placeholder_id(name)).or_else(|| name.parse().ok()))
     }
 
-    /// Returns the cached name for an ID, looking it up on first use. An ID without an account is returned as text.
+    /// Returns the cached name for an ID, looking it up on first use. An ID without an account is
+    /// returned as text.
     fn name(&mut self, kind: Kind, id: u32) -> Result<String, ModuleError> {
         if let Some(known) = self.host.known_name(kind.database(), id) {
             return Ok(known);
@@ -177,57 +193,87 @@ impl<'a> Names<'a> {
         Ok(name)
     }
 
-    /// Resolves an ID to a name through the plan's overlay, the local files and `getent`, in that order. Falls back to the ID as text.
+    /// Resolves an ID to a name through the plan's overlay, the local files and `getent`, in that
+    /// order. Falls back to the ID as text.
     fn look_up(&mut self, kind: Kind, id: u32) -> Result<String, ModuleError> {
         let text = id.to_string();
         let key = if kind == Kind::User { "uid" } else { "gid" };
         let planned = |(name, state): (&str, &Value)| {
-            let same = state.get(key).and_then(Value::as_int) == Some(id.into()) || placeholder_id(name) == id;
+            let same = state.get(key).and_then(Value::as_int) == Some(id.into())
+                || placeholder_id(name) == id;
             (same && !is_absent(state)).then(|| name.to_string())
         };
         let overlay = &self.host.overlay;
-        let awaited = || overlay.states_of(kind.awaited()).find(|(name, _)| placeholder_id(name) == id).map(|(name, _)| name.to_owned());
+        let awaited = || {
+            overlay
+                .states_of(kind.awaited())
+                .find(|(name, _)| placeholder_id(name) == id)
+                .map(|(name, _)| name.to_owned())
+        };
         if !self.host.live
             && let Some(name) = overlay.states_of(kind.word()).find_map(planned).or_else(awaited)
         {
             return Ok(name);
         }
-        let found = self.find_in_files(kind, |line| line.split(':').nth(2).and_then(|field| field.parse().ok()) == Some(id))?;
+        let found = self.find_in_files(kind, |line| {
+            line.split(':').nth(2).and_then(|field| field.parse().ok()) == Some(id)
+        })?;
         let found = if found.is_some() { found } else { self.find_with_getent(kind, &text)? };
         Ok(found.map_or(text, |account| account.name))
     }
 
-    /// Finds an account by name in the local files and then, unless the name is a number, through `getent`.
+    /// Finds an account by name in the local files and then, unless the name is a number, through
+    /// `getent`.
     fn find(&mut self, kind: Kind, name: &str) -> Result<Option<Account>, ModuleError> {
         let found = self.find_in_files(kind, |line| line.split(':').next() == Some(name))?;
-        if found.is_some() || name.parse::<u32>().is_ok() { Ok(found) } else { self.find_with_getent(kind, name) }
+        if found.is_some() || name.parse::<u32>().is_ok() {
+            Ok(found)
+        } else {
+            self.find_with_getent(kind, name)
+        }
     }
 
     /// Returns the first account in `/etc/passwd` or `/etc/group` whose line `is` accepts.
-    fn find_in_files(&mut self, kind: Kind, is: impl Fn(&str) -> bool) -> Result<Option<Account>, ModuleError> {
+    fn find_in_files(
+        &mut self,
+        kind: Kind,
+        is: impl Fn(&str) -> bool,
+    ) -> Result<Option<Account>, ModuleError> {
         let path = Path::new("/etc").join(kind.database());
         let text = self.host.files().read_now(&path)?.unwrap_or_default();
-        Ok(String::from_utf8_lossy(&text).lines().filter(|line| is(line)).find_map(|line| kind.parse(line)))
+        Ok(String::from_utf8_lossy(&text)
+            .lines()
+            .filter(|line| is(line))
+            .find_map(|line| kind.parse(line)))
     }
 
     /// Looks up an account with `getent`, if NSS has sources other than the local files.
     fn find_with_getent(&mut self, kind: Kind, key: &str) -> Result<Option<Account>, ModuleError> {
-        let services = self.host.files().read_now(Path::new("/etc/nsswitch.conf"))?.unwrap_or_default();
-        if key.starts_with('-') || !has_plugin_sources(&String::from_utf8_lossy(&services), kind.database()) {
+        let services =
+            self.host.files().read_now(Path::new("/etc/nsswitch.conf"))?.unwrap_or_default();
+        if key.starts_with('-')
+            || !has_plugin_sources(&String::from_utf8_lossy(&services), kind.database())
+        {
             return Ok(None);
         }
         // Without `getent`, only the local files can be consulted.
         let Ok(output) = self.host.query(&Command::new(["getent", kind.database(), key])) else {
             return Ok(None);
         };
-        Ok(if output.success() { output.text().lines().find_map(|line| kind.parse(line)) } else { None })
+        Ok(if output.success() {
+            output.text().lines().find_map(|line| kind.parse(line))
+        } else {
+            None
+        })
     }
 }
 
 /// Returns a placeholder ID for an account that a plan has not created yet. It is far above real
 /// IDs and stable for a given name.
 fn placeholder_id(name: &str) -> u32 {
-    let hash = name.bytes().fold(0x811c_9dc5_u32, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193));
+    let hash = name
+        .bytes()
+        .fold(0x811c_9dc5_u32, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193));
     0xf000_0000 | (hash & 0x0fff_fff0)
 }
 
@@ -238,7 +284,9 @@ fn has_plugin_sources(text: &str, database: &str) -> bool {
         .filter_map(|line| line.split('#').next()?.split_once(':'))
         .filter(|(name, _)| name.trim() == database)
         .flat_map(|(_, sources)| sources.split_whitespace())
-        .any(|source| !source.starts_with('[') && !source.ends_with(']') && !known.contains(&source))
+        .any(|source| {
+            !source.starts_with('[') && !source.ends_with(']') && !known.contains(&source)
+        })
 }
 
 #[cfg(test)]
@@ -257,14 +305,18 @@ mod tests {
     #[test]
     fn reads_the_databases() {
         let user = Kind::User.parse("www:x:33:34:web:/var/www:/bin/sh").expect("a user");
-        assert_eq!(user, Account { name: "www".into(), id: 33, group: 34, home: Some("/var/www".into()) });
+        assert_eq!(
+            user,
+            Account { name: "www".into(), id: 33, group: 34, home: Some("/var/www".into()) }
+        );
         assert_eq!(Kind::Group.parse("adm:x:4:me,you").map(|g| g.id), Some(4));
         assert_eq!((Kind::User.parse("+@nis::::::"), Kind::User.parse("")), (None, None));
     }
 
     #[test]
     fn asks_getent_only_where_plugins_are() {
-        let text = "# passwd: ldap\npasswd:  files systemd # sss\ngroup: files [!UNAVAIL=return] sss\n";
+        let text =
+            "# passwd: ldap\npasswd:  files systemd # sss\ngroup: files [!UNAVAIL=return] sss\n";
         assert!(!has_plugin_sources(text, "passwd"));
         assert!(has_plugin_sources(text, "group"));
     }
@@ -280,7 +332,9 @@ mod tests {
             assert_eq!(names.user_name(0).expect("readable"), "root");
             assert_eq!(names.user_name(4_000_000_001).expect("readable"), "4000000001");
             assert_eq!(names.home("root").expect("readable"), Some("/root".into()));
-            let Err(ModuleError::Failed(failure)) = names.owner("no-such-user") else { panic!("found a stranger") };
+            let Err(ModuleError::Failed(failure)) = names.owner("no-such-user") else {
+                panic!("found a stranger")
+            };
             assert_eq!(failure.message, "there is no user `no-such-user` on this host");
         }
     }
@@ -301,7 +355,11 @@ mod tests {
         assert_eq!(names.group_name(4711).expect("readable"), "known");
         assert_eq!(names.user_id("root").expect("readable"), None);
         host.begin(true, Vec::new());
-        assert_eq!(host.names().user_id("new").expect("readable"), None, "a live run sees the host alone");
+        assert_eq!(
+            host.names().user_id("new").expect("readable"),
+            None,
+            "a live run sees the host alone"
+        );
     }
 
     #[test]

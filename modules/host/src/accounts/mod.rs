@@ -59,7 +59,14 @@ pub(crate) fn parse_shadow(text: &str, user: &str) -> Option<ShadowEntry> {
     let line = text.lines().find(|l| l.split(':').next() == Some(user))?;
     let f: Vec<&str> = line.split(':').collect();
     let days = |field: usize| f.get(field).and_then(|d| d.parse().ok()).filter(|d: &i64| *d >= 0);
-    Some(ShadowEntry { hash: f.get(1)?.to_string(), least: days(3), most: days(4), warn: days(5), inactive: days(6), expires: days(7) })
+    Some(ShadowEntry {
+        hash: f.get(1)?.to_string(),
+        least: days(3),
+        most: days(4),
+        warn: days(5),
+        inactive: days(6),
+        expires: days(7),
+    })
 }
 
 impl Accounts<'_> {
@@ -73,8 +80,12 @@ impl Accounts<'_> {
     /// files (LDAP, SSSD) and the key is found.
     fn elsewhere(&mut self, database: &str, key: &str) -> Option<String> {
         let configured = std::fs::read_to_string("/etc/nsswitch.conf").unwrap_or_default();
-        let line = configured.lines().find_map(|l| l.strip_prefix(database)?.strip_prefix(':').map(str::to_string))?;
-        let other = line.split_whitespace().any(|s| !matches!(s, "files" | "systemd" | "compat") && !s.starts_with('['));
+        let line = configured
+            .lines()
+            .find_map(|l| l.strip_prefix(database)?.strip_prefix(':').map(str::to_string))?;
+        let other = line
+            .split_whitespace()
+            .any(|s| !matches!(s, "files" | "systemd" | "compat") && !s.starts_with('['));
         if !other {
             return None;
         }
@@ -82,8 +93,14 @@ impl Accounts<'_> {
         output.success().then(|| output.text())
     }
 
-    /// Runs an account program such as `useradd`, except in a plan. Fails with the message `doing` if its exit code is not 0.
-    fn act(&mut self, argv: Vec<String>, stdin: Option<Vec<u8>>, doing: &str) -> Result<(), ModuleError> {
+    /// Runs an account program such as `useradd`, except in a plan. Fails with the message `doing`
+    /// if its exit code is not 0.
+    fn act(
+        &mut self,
+        argv: Vec<String>,
+        stdin: Option<Vec<u8>>,
+        doing: &str,
+    ) -> Result<(), ModuleError> {
         match self.host.perform(&Command { stdin, ..Command::new(argv).whole() })? {
             Some(output) => output.require(doing).map(|_| ()),
             None => Ok(()),
@@ -94,7 +111,9 @@ impl Accounts<'_> {
 /// Returns true if `program` is in one of the standard `bin` or `sbin` directories. This
 /// distinguishes shadow-utils from BusyBox, which has `adduser` and `addgroup` instead.
 fn has(program: &str) -> bool {
-    ["/usr/sbin", "/sbin", "/usr/bin", "/bin"].iter().any(|folder| Path::new(folder).join(program).exists())
+    ["/usr/sbin", "/sbin", "/usr/bin", "/bin"]
+        .iter()
+        .any(|folder| Path::new(folder).join(program).exists())
 }
 
 fn did_not_converge(kind: &str, name: &str, what: &[String]) -> ModuleError {
@@ -108,13 +127,25 @@ mod tests {
 
     #[test]
     fn reads_the_files() {
-        let users = parse_passwd("root:x:0:0:root:/root:/bin/bash\n# no\n+::::::\nsync:x:4:65534:a,b:/bin:/bin/sync\n");
+        let users = parse_passwd(
+            "root:x:0:0:root:/root:/bin/bash\n# no\n+::::::\nsync:x:4:65534:a,b:/bin:/bin/sync\n",
+        );
         assert_eq!(users.len(), 2);
         assert_eq!((users[1].uid, users[1].gid, users[1].comment.as_str()), (4, 65534, "a,b"));
         let groups = parse_group("root:x:0:\nadm:x:4:syslog,ubuntu\nbad\n");
-        assert_eq!(groups[1], GroupEntry { name: "adm".into(), gid: 4, members: vec!["syslog".into(), "ubuntu".into()] });
+        assert_eq!(
+            groups[1],
+            GroupEntry {
+                name: "adm".into(),
+                gid: 4,
+                members: vec!["syslog".into(), "ubuntu".into()]
+            }
+        );
         let entry = parse_shadow("a:!:1::::::\nb:$6$x:1:0:9:7::19000:\n", "b").unwrap();
-        assert_eq!((entry.hash.as_str(), entry.least, entry.most, entry.warn), ("$6$x", Some(0), Some(9), Some(7)));
+        assert_eq!(
+            (entry.hash.as_str(), entry.least, entry.most, entry.warn),
+            ("$6$x", Some(0), Some(9), Some(7))
+        );
         assert_eq!((entry.inactive, entry.expires), (None, Some(19000)));
         assert_eq!(parse_shadow("", "b"), None);
     }

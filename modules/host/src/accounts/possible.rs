@@ -17,56 +17,99 @@ impl Accounts<'_> {
     }
 
     /// Rejects an ID that another account already has, unless `shared` allows duplicates.
-    pub(super) fn require_free(&mut self, kind: &str, name: &str, number: Option<u32>, shared: bool) -> Result<(), ModuleError> {
+    pub(super) fn require_free(
+        &mut self,
+        kind: &str,
+        name: &str,
+        number: Option<u32>,
+        shared: bool,
+    ) -> Result<(), ModuleError> {
         let Some(number) = number.filter(|_| !shared) else { return Ok(()) };
         let field = if kind == USER { "uid" } else { "gid" };
-        let holder = self.account_ids(kind, field)?.into_iter().find(|(other, has)| *has == number && other != name);
+        let holder = self
+            .account_ids(kind, field)?
+            .into_iter()
+            .find(|(other, has)| *has == number && other != name);
         let Some((other, _)) = holder else { return Ok(()) };
-        let failure = Failure::new(format!("{} '{number}' already exists with {kind} '{other}'", field.to_uppercase()));
+        let failure = Failure::new(format!(
+            "{} '{number}' already exists with {kind} '{other}'",
+            field.to_uppercase()
+        ));
         Err(self.host.unless_prevented(failure.hint("`non_unique: true` lets both have it")))
     }
 
     /// Fails if the group is a user's primary group, which prevents its removal.
     pub(super) fn require_no_primary(&mut self, group: &Group) -> Result<(), ModuleError> {
         let Some(gid) = group.gid else { return Ok(()) };
-        let Some((user, _)) = self.account_ids(USER, "gid")?.into_iter().find(|(_, has)| *has == gid) else { return Ok(()) };
-        let failure = Failure::new(format!("cannot remove the group {}: it is the primary group of {user}", group.name));
-        Err(self.host.unless_prevented(failure.hint("give the user another group or remove it first; `force: true` leaves it without one")))
+        let Some((user, _)) =
+            self.account_ids(USER, "gid")?.into_iter().find(|(_, has)| *has == gid)
+        else {
+            return Ok(());
+        };
+        let failure = Failure::new(format!(
+            "cannot remove the group {}: it is the primary group of {user}",
+            group.name
+        ));
+        Err(self.host.unless_prevented(failure.hint(
+            "give the user another group or remove it first; `force: true` leaves it without one",
+        )))
     }
 
     /// Predicts that removing a user also removes the group with the same name, unless that group
     /// has other members. See `USERGROUPS_ENAB` in login.defs(5).
     pub(super) fn predict_own_group_removed(&mut self, name: &str) -> Result<(), ModuleError> {
         let settings = self.text("/etc/login.defs")?;
-        let enabled = settings.lines().any(|line| line.split_whitespace().eq(["USERGROUPS_ENAB", "yes"]));
-        let Some(group) = self.group(name)?.filter(|group| enabled && group.name == name) else { return Ok(()) };
-        let members = parse_group(&self.text("/etc/group")?).into_iter().find(|group| group.name == name).map(|group| group.members);
+        let enabled =
+            settings.lines().any(|line| line.split_whitespace().eq(["USERGROUPS_ENAB", "yes"]));
+        let Some(group) = self.group(name)?.filter(|group| enabled && group.name == name) else {
+            return Ok(());
+        };
+        let members = parse_group(&self.text("/etc/group")?)
+            .into_iter()
+            .find(|group| group.name == name)
+            .map(|group| group.members);
         let has_others = members.is_some_and(|members| members.iter().any(|member| member != name));
-        let is_primary = self.account_ids(USER, "gid")?.into_iter().any(|(_, gid)| Some(gid) == group.gid);
+        let is_primary =
+            self.account_ids(USER, "gid")?.into_iter().any(|(_, gid)| Some(gid) == group.gid);
         if !has_others && !is_primary {
             self.host.overlay().set_state(GROUP, name, Value::Null);
         }
         Ok(())
     }
 
-    /// Returns the name and the `uid` or `gid` (`field`) of every local user or group (`kind`), with the plan's changes applied.
+    /// Returns the name and the `uid` or `gid` (`field`) of every local user or group (`kind`),
+    /// with the plan's changes applied.
     fn account_ids(&mut self, kind: &str, field: &str) -> Result<Vec<(String, u32)>, ModuleError> {
         let there: Vec<(String, u32)> = match kind {
             USER => {
                 let users = parse_passwd(&self.text("/etc/passwd")?);
-                users.into_iter().map(|user| (user.name, if field == "uid" { user.uid } else { user.gid })).collect()
+                users
+                    .into_iter()
+                    .map(|user| (user.name, if field == "uid" { user.uid } else { user.gid }))
+                    .collect()
             }
-            _ => parse_group(&self.text("/etc/group")?).into_iter().map(|group| (group.name, group.gid)).collect(),
+            _ => parse_group(&self.text("/etc/group")?)
+                .into_iter()
+                .map(|group| (group.name, group.gid))
+                .collect(),
         };
         if self.host.is_live() {
             return Ok(there);
         }
-        let planned: Vec<(String, Value)> =
-            self.host.overlay().states_of(kind).map(|(name, state)| (name.to_string(), state.clone())).collect();
+        let planned: Vec<(String, Value)> = self
+            .host
+            .overlay()
+            .states_of(kind)
+            .map(|(name, state)| (name.to_string(), state.clone()))
+            .collect();
         let is_planned = |name: &str| planned.iter().any(|(other, _)| other == name);
-        let number = |state: &Value| state.get(field).and_then(Value::as_int).and_then(|number| u32::try_from(number).ok());
+        let number = |state: &Value| {
+            state.get(field).and_then(Value::as_int).and_then(|number| u32::try_from(number).ok())
+        };
         let stays = there.iter().filter(|(name, _)| !is_planned(name)).cloned();
-        Ok(stays.chain(planned.iter().filter_map(|(name, state)| Some((name.clone(), number(state)?)))).collect())
+        Ok(stays
+            .chain(planned.iter().filter_map(|(name, state)| Some((name.clone(), number(state)?))))
+            .collect())
     }
 }
 
@@ -87,16 +130,30 @@ mod tests {
     fn a_plan_refuses_what_the_programs_would() {
         let mut bench = crate::test_support::TestHost::new();
         let mut accounts = bench.host.accounts();
-        let user = |uid, non_unique| DesiredUser { uid: Some(uid), non_unique, ..DesiredUser::default() };
-        let group = |gid, non_unique| DesiredGroup { gid: Some(gid), non_unique, ..DesiredGroup::default() };
-        assert_eq!(error_message(accounts.converge_user("engine-a", &user(0, false))), "UID '0' already exists with user 'root'");
-        assert_eq!(error_message(accounts.converge_group("engine-a", &group(0, false))), "GID '0' already exists with group 'root'");
+        let user =
+            |uid, non_unique| DesiredUser { uid: Some(uid), non_unique, ..DesiredUser::default() };
+        let group = |gid, non_unique| DesiredGroup {
+            gid: Some(gid),
+            non_unique,
+            ..DesiredGroup::default()
+        };
+        assert_eq!(
+            error_message(accounts.converge_user("engine-a", &user(0, false))),
+            "UID '0' already exists with user 'root'"
+        );
+        assert_eq!(
+            error_message(accounts.converge_group("engine-a", &group(0, false))),
+            "GID '0' already exists with group 'root'"
+        );
         assert_eq!(
             error_message(accounts.remove_group("root", &group(0, false))),
             "cannot remove the group root: it is the primary group of root"
         );
         for name in ["a b", "a:b", "-a", "a,b", "a/b"] {
-            assert_eq!(error_message(accounts.converge_user(name, &user(64_999, false))), format!("`{name}` cannot be the name of a user"));
+            assert_eq!(
+                error_message(accounts.converge_user(name, &user(64_999, false))),
+                format!("`{name}` cannot be the name of a user")
+            );
         }
         assert_eq!(error_message(accounts.converge_user("engine-a", &user(0, true))), "");
         // An ID is taken if the plan creates its account, and free if the plan removes the account.

@@ -2,7 +2,10 @@
 
 mod differing;
 
-use super::{Accounts, PasswdEntry, ShadowEntry, USER, did_not_converge, has, parse_group, parse_passwd, parse_shadow};
+use super::{
+    Accounts, PasswdEntry, ShadowEntry, USER, did_not_converge, has, parse_group, parse_passwd,
+    parse_shadow,
+};
 use crate::Command;
 use crate::files::edit::lines;
 use crate::overlay::makers::HostObject;
@@ -96,21 +99,35 @@ impl Accounts<'_> {
         }
         let mut users = parse_passwd(&self.text("/etc/passwd")?);
         if !users.iter().any(|u| u.name == name) {
-            users.extend(self.elsewhere("passwd", name).map(|t| parse_passwd(&t)).unwrap_or_default());
+            users.extend(
+                self.elsewhere("passwd", name).map(|t| parse_passwd(&t)).unwrap_or_default(),
+            );
         }
         let Some(entry) = users.into_iter().find(|u| u.name == name) else { return Ok(None) };
-        let mut groups: Vec<String> =
-            parse_group(&self.text("/etc/group")?).into_iter().filter(|g| g.members.iter().any(|m| m == name)).map(|g| g.name).collect();
+        let mut groups: Vec<String> = parse_group(&self.text("/etc/group")?)
+            .into_iter()
+            .filter(|g| g.members.iter().any(|m| m == name))
+            .map(|g| g.name)
+            .collect();
         groups.sort();
-        let shadow = std::fs::read("/etc/shadow").ok().and_then(|t| parse_shadow(&String::from_utf8_lossy(&t), name));
+        let shadow = std::fs::read("/etc/shadow")
+            .ok()
+            .and_then(|t| parse_shadow(&String::from_utf8_lossy(&t), name));
         Ok(Some(User { entry, planned: false, planned_group: false, groups, shadow }))
     }
 
     /// Creates or updates the user to match `desired`.
-    pub fn converge_user(&mut self, name: &str, desired: &DesiredUser) -> Result<User, ModuleError> {
+    pub fn converge_user(
+        &mut self,
+        name: &str,
+        desired: &DesiredUser,
+    ) -> Result<User, ModuleError> {
         // These become fields in `/etc/passwd` or `/etc/shadow`, and the system's tools do not
         // validate all of them.
-        for text in [&desired.comment, &desired.home, &desired.shell, &desired.password].into_iter().flatten() {
+        for text in [&desired.comment, &desired.home, &desired.shell, &desired.password]
+            .into_iter()
+            .flatten()
+        {
             lines::field(text, |c| c == ':')?;
         }
         self.host.declare(USER, name, false);
@@ -129,52 +146,94 @@ impl Accounts<'_> {
         }
         self.host.record(change);
         self.modify(&user, desired, &differences)?;
-        let user = if self.host.is_live() { self.verify_user(name, desired)? } else { self.predict(name, user, desired) };
+        let user = if self.host.is_live() {
+            self.verify_user(name, desired)?
+        } else {
+            self.predict(name, user, desired)
+        };
         self.restore_home(&user, desired)?;
         Ok(user)
     }
 
-    /// Re-reads the user after a change, and fails if it is missing or still differs from `desired`.
+    /// Re-reads the user after a change, and fails if it is missing or still differs from
+    /// `desired`.
     fn verify_user(&mut self, name: &str, desired: &DesiredUser) -> Result<User, ModuleError> {
-        let user = self.user(name)?.ok_or_else(|| did_not_converge("user", name, &["state".into()]))?;
-        let left: Vec<String> = self.differences(&user, desired)?.iter().map(|d| d.name.to_string()).collect();
+        let user =
+            self.user(name)?.ok_or_else(|| did_not_converge("user", name, &["state".into()]))?;
+        let left: Vec<String> =
+            self.differences(&user, desired)?.iter().map(|d| d.name.to_string()).collect();
         if left.is_empty() { Ok(user) } else { Err(did_not_converge("user", name, &left)) }
     }
 
-    /// Applies the differences to an existing user with `usermod`, `chage` and `chpasswd`, or their libuser variants.
-    fn modify(&mut self, user: &User, desired: &DesiredUser, differences: &[Difference]) -> Result<(), ModuleError> {
+    /// Applies the differences to an existing user with `usermod`, `chage` and `chpasswd`, or their
+    /// libuser variants.
+    fn modify(
+        &mut self,
+        user: &User,
+        desired: &DesiredUser,
+        differences: &[Difference],
+    ) -> Result<(), ModuleError> {
         let name = user.entry.name.as_str();
         if !has("usermod") {
-            return Err(Failure::new(format!("cannot change the user {name}: this host has no usermod"))
-                .hint("install the package `shadow`")
-                .into());
+            return Err(Failure::new(format!(
+                "cannot change the user {name}: this host has no usermod"
+            ))
+            .hint("install the package `shadow`")
+            .into());
         }
         if desired.move_home && differences.iter().any(|d| d.name == "home") {
             if self.host.files().stat_followed(Path::new(&user.entry.home))?.is_none() {
-                self.host.warn(format!("the home directory {} of {name} does not exist, so there is nothing to move", user.entry.home));
+                self.host.warn(format!(
+                    "the home directory {} of {name} does not exist, so there is nothing to move",
+                    user.entry.home
+                ));
             }
             // A move across file systems copies the directory and then deletes it, including
             // anything mounted inside.
             self.host.files().require_no_mounts(Path::new(&user.entry.home))?;
         }
         let doing = format!("cannot change the user {name}");
-        for (means, local, usual) in [(Means::Account, "lusermod", "usermod"), (Means::Ageing, "lchage", "chage")] {
-            let options: Vec<String> = differences.iter().filter(|d| d.means == means).flat_map(|d| d.options.clone()).collect();
+        for (means, local, usual) in
+            [(Means::Account, "lusermod", "usermod"), (Means::Ageing, "lchage", "chage")]
+        {
+            let options: Vec<String> = differences
+                .iter()
+                .filter(|d| d.means == means)
+                .flat_map(|d| d.options.clone())
+                .collect();
             if !options.is_empty() {
                 let program = if desired.local && has(local) { local } else { usual };
-                self.act(std::iter::once(program.to_string()).chain(options).chain([name.to_string()]).collect(), None, &doing)?;
+                self.act(
+                    std::iter::once(program.to_string())
+                        .chain(options)
+                        .chain([name.to_string()])
+                        .collect(),
+                    None,
+                    &doing,
+                )?;
             }
         }
-        for group in differences.iter().filter(|d| d.means == Means::Groups).flat_map(|d| &d.options) {
+        for group in
+            differences.iter().filter(|d| d.means == Means::Groups).flat_map(|d| &d.options)
+        {
             // Each option is `+GROUP` or `-GROUP`.
             let (sign, group) = group.split_at(1);
             let option = if sign == "+" { "-M" } else { "-m" };
-            self.act(vec!["lgroupmod".into(), option.into(), name.into(), group.into()], None, &doing)?;
+            self.act(
+                vec!["lgroupmod".into(), option.into(), name.into(), group.into()],
+                None,
+                &doing,
+            )?;
         }
         // Each `usermod -U` removes only one leading `!`.
         if differences.iter().any(|d| d.name == "password_lock" && d.after == Value::Bool(false)) {
-            let signs = user.shadow.as_ref().map_or(0, |shadow| shadow.hash.len() - bare(&shadow.hash).len());
-            (1..signs).try_for_each(|_| self.act(vec!["usermod".into(), "-U".into(), name.into()], None, &doing))?;
+            let signs = user
+                .shadow
+                .as_ref()
+                .map_or(0, |shadow| shadow.hash.len() - bare(&shadow.hash).len());
+            (1..signs).try_for_each(|_| {
+                self.act(vec!["usermod".into(), "-U".into(), name.into()], None, &doing)
+            })?;
         }
         // Pass the hash on stdin, because process arguments are visible to all users.
         if differences.iter().any(|d| d.means == Means::Password) {
@@ -191,18 +250,25 @@ impl Accounts<'_> {
             _ => hash.clone(),
         };
         let line = format!("{name}:{hash}\n").into_bytes();
-        self.act(vec!["chpasswd".into(), "-e".into()], Some(line), &format!("cannot set the password of {name}"))
+        self.act(
+            vec!["chpasswd".into(), "-e".into()],
+            Some(line),
+            &format!("cannot set the password of {name}"),
+        )
     }
 
-    /// Resolves a group's name or number to its name and, if known, its GID. In a plan, a group that an earlier task may create is assumed
-    /// or makes the result unknown; any other missing group is an error.
+    /// Resolves a group's name or number to its name and, if known, its GID. In a plan, a group
+    /// that an earlier task may create is assumed or makes the result unknown; any other missing
+    /// group is an error.
     fn group_argument(&mut self, group: &str) -> Result<(String, Option<u32>), ModuleError> {
         match self.group(group)? {
             Some(found) => Ok((found.name, found.gid)),
             None => match self.host.may_still_come(HostObject::Group(group)) {
                 Some(_) if self.host.supposes() => Ok((group.to_string(), None)),
                 Some(why) => Err(ModuleError::Unknown(format!("the group {group} ({why})"))),
-                None => Err(Failure::new(format!("Group {group} does not exist")).hint("create it first, with the module `group`").into()),
+                None => Err(Failure::new(format!("Group {group} does not exist"))
+                    .hint("create it first, with the module `group`")
+                    .into()),
             },
         }
     }
@@ -212,19 +278,26 @@ impl Accounts<'_> {
         self.require_free(USER, name, desired.uid, desired.non_unique)?;
         let group = desired.group.as_deref().map(|g| self.group_argument(g)).transpose()?;
         let groups = match &desired.groups {
-            Some(groups) => self.wanted_groups(&User { planned: true, ..User::default() }, desired, groups)?,
+            Some(groups) => {
+                self.wanted_groups(&User { planned: true, ..User::default() }, desired, groups)?
+            }
             None => Vec::new(),
         };
         let defaults = self.user_defaults()?;
-        let home = desired.home.clone().unwrap_or_else(|| format!("{}/{name}", defaults.home_base.trim_end_matches('/')));
+        let home = desired
+            .home
+            .clone()
+            .unwrap_or_else(|| format!("{}/{name}", defaults.home_base.trim_end_matches('/')));
         let mut change = Change::new(Action::Create, USER, name).field(
             "uid",
             Value::Null,
             desired.uid.map_or_else(|| Value::unknown(format!("uid of {name}")), Value::from),
         );
-        for (field, value) in
-            [("group", group.as_ref().map(|g| &g.0)), ("comment", desired.comment.as_ref()), ("shell", desired.shell.as_ref())]
-        {
+        for (field, value) in [
+            ("group", group.as_ref().map(|g| &g.0)),
+            ("comment", desired.comment.as_ref()),
+            ("shell", desired.shell.as_ref()),
+        ] {
             if let Some(value) = value {
                 change = change.field(field, Value::Null, value.as_str());
             }
@@ -241,15 +314,27 @@ impl Accounts<'_> {
         let change = self.host.or_brought(change, HostObject::User(name));
         self.host.record(change);
         let own_group = group.is_none() && self.group(name)?.is_some();
-        let argv = self.useradd(name, desired, group.map(|g| g.0).or(own_group.then(|| name.to_string())), &groups);
+        let argv = self.useradd(
+            name,
+            desired,
+            group.map(|g| g.0).or(own_group.then(|| name.to_string())),
+            &groups,
+        );
         // Depending on its configuration, useradd also creates a mailbox.
         let companions = [PathBuf::from(&home), Path::new("/var/mail").join(name)];
-        let missing: Vec<&PathBuf> = companions.iter().filter(|path| self.host.is_live() && path.symlink_metadata().is_err()).collect();
+        let missing: Vec<&PathBuf> = companions
+            .iter()
+            .filter(|path| self.host.is_live() && path.symlink_metadata().is_err())
+            .collect();
         self.act(argv, None, &format!("cannot create the user {name}"))?;
         missing.into_iter().for_each(|path| self.host.track_created_tree(path));
         if !has("useradd") {
             for group in &groups {
-                self.act(vec!["addgroup".into(), name.into(), group.clone()], None, &format!("cannot add {name} to the group {group}"))?;
+                self.act(
+                    vec!["addgroup".into(), name.into(), group.clone()],
+                    None,
+                    &format!("cannot add {name} to the group {group}"),
+                )?;
             }
         }
         self.set_password(name, desired)?;
@@ -257,13 +342,31 @@ impl Accounts<'_> {
         if !self.host.is_live() {
             let shared_group = defaults.shared_group.filter(|_| !own_group);
             if desired.group.is_none() && !own_group && shared_group.is_none() {
-                self.host.overlay().set_state(super::GROUP, name, Value::map([("gid", Value::Null)]));
+                self.host.overlay().set_state(
+                    super::GROUP,
+                    name,
+                    Value::map([("gid", Value::Null)]),
+                );
             }
-            let blank =
-                User { planned: true, planned_group: true, groups, shadow: Some(self.new_shadow_entry(desired)?), ..User::default() };
-            let entry = PasswdEntry { name: name.into(), home, shell: defaults.shell, ..PasswdEntry::default() };
+            let blank = User {
+                planned: true,
+                planned_group: true,
+                groups,
+                shadow: Some(self.new_shadow_entry(desired)?),
+                ..User::default()
+            };
+            let entry = PasswdEntry {
+                name: name.into(),
+                home,
+                shell: defaults.shell,
+                ..PasswdEntry::default()
+            };
             let group = desired.group.clone().or(shared_group).unwrap_or_else(|| name.to_owned());
-            let user = self.predict(name, User { entry, ..blank }, &DesiredUser { group: Some(group), ..desired.clone() });
+            let user = self.predict(
+                name,
+                User { entry, ..blank },
+                &DesiredUser { group: Some(group), ..desired.clone() },
+            );
             if desired.create_home {
                 self.predict_home(&user, desired, &defaults.skeleton)?;
             }
@@ -272,19 +375,27 @@ impl Accounts<'_> {
         self.user(name)?.ok_or_else(|| did_not_converge("user", name, &["state".into()]))
     }
 
-    /// Returns the entry that `useradd` writes to `/etc/shadow`: a locked password, and for ordinary users the host's ageing rules.
+    /// Returns the entry that `useradd` writes to `/etc/shadow`: a locked password, and for
+    /// ordinary users the host's ageing rules.
     fn new_shadow_entry(&mut self, desired: &DesiredUser) -> Result<ShadowEntry, ModuleError> {
         let mut days = |name: &str| -> Result<Option<i64>, ModuleError> {
-            Ok(self.login_setting(name)?.and_then(|days| days.parse().ok()).filter(|days| *days >= 0 && !desired.system))
+            Ok(self
+                .login_setting(name)?
+                .and_then(|days| days.parse().ok())
+                .filter(|days| *days >= 0 && !desired.system))
         };
-        let (least, most, warn) = (days("PASS_MIN_DAYS")?, days("PASS_MAX_DAYS")?, days("PASS_WARN_AGE")?);
+        let (least, most, warn) =
+            (days("PASS_MIN_DAYS")?, days("PASS_MAX_DAYS")?, days("PASS_WARN_AGE")?);
         Ok(ShadowEntry { hash: "!".into(), least, most, warn, ..ShadowEntry::default() })
     }
 
-    /// Returns a user's primary group: its number, or its name if a plan leaves the number to the system.
+    /// Returns a user's primary group: its number, or its name if a plan leaves the number to the
+    /// system.
     pub fn primary_group_of(&mut self, user: &User) -> String {
         let planned = self.host.remembered(USER, &user.entry.name).filter(|_| user.planned_group);
-        planned.and_then(|state| state.get("group").map(Value::to_string)).unwrap_or_else(|| user.entry.gid.to_string())
+        planned
+            .and_then(|state| state.get("group").map(Value::to_string))
+            .unwrap_or_else(|| user.entry.gid.to_string())
     }
 
     /// Applies the settings that `useradd` or its equivalent could not: password ageing, the
@@ -297,13 +408,22 @@ impl Accounts<'_> {
         let differences: Vec<Difference> = self
             .differences(&user, desired)?
             .into_iter()
-            .filter(|d| d.means == Means::Ageing || matches!(d.name, "groups" | "password_expire_account_disable"))
+            .filter(|d| {
+                d.means == Means::Ageing
+                    || matches!(d.name, "groups" | "password_expire_account_disable")
+            })
             .collect();
         self.modify(&user, desired, &differences)
     }
 
     /// Builds the command line that creates the user: `useradd`, `luseradd` or BusyBox's `adduser`.
-    fn useradd(&self, name: &str, desired: &DesiredUser, group: Option<String>, groups: &[String]) -> Vec<String> {
+    fn useradd(
+        &self,
+        name: &str,
+        desired: &DesiredUser,
+        group: Option<String>,
+        groups: &[String],
+    ) -> Vec<String> {
         let busybox = !has("useradd");
         let local = desired.local && has("luseradd");
         let program = match (busybox, local) {
@@ -312,7 +432,9 @@ impl Accounts<'_> {
             _ => "useradd",
         };
         let mut argv: Vec<String> = vec![program.into()];
-        let mut option = |flag: &str, value: Option<&String>| argv.extend(value.into_iter().flat_map(|v| [flag.to_string(), v.clone()]));
+        let mut option = |flag: &str, value: Option<&String>| {
+            argv.extend(value.into_iter().flat_map(|v| [flag.to_string(), v.clone()]))
+        };
         option("-u", desired.uid.map(|u| u.to_string()).as_ref());
         option(if busybox { "-G" } else { "-g" }, group.as_ref());
         option(if busybox { "-h" } else { "-d" }, desired.home.as_ref());
@@ -339,18 +461,27 @@ impl Accounts<'_> {
         argv.push(if desired.create_home { "-m" } else { "-M" }.into());
         if desired.create_home {
             argv.extend(desired.skeleton.iter().flat_map(|s| ["-k".to_string(), s.clone()]));
-            argv.extend(desired.umask.iter().flat_map(|u| ["-K".to_string(), format!("UMASK={u}")]));
+            argv.extend(
+                desired.umask.iter().flat_map(|u| ["-K".to_string(), format!("UMASK={u}")]),
+            );
         }
         for (key, value) in [("UID_MIN", desired.range.0), ("UID_MAX", desired.range.1)] {
             argv.extend(value.iter().flat_map(|v| ["-K".to_string(), format!("{key}={v}")]));
         }
         argv.extend(desired.seuser.iter().flat_map(|s| ["-Z".to_string(), s.clone()]));
-        argv.extend(desired.expires.and_then(expiry).into_iter().flat_map(|days| ["-e".to_string(), date(days)]));
+        argv.extend(
+            desired
+                .expires
+                .and_then(expiry)
+                .into_iter()
+                .flat_map(|days| ["-e".to_string(), date(days)]),
+        );
         argv.push(name.into());
         argv
     }
 
-    /// Applies `desired` to `user` as the plan expects it, records the result in the overlay, and returns it.
+    /// Applies `desired` to `user` as the plan expects it, records the result in the overlay, and
+    /// returns it.
     fn predict(&mut self, name: &str, mut user: User, desired: &DesiredUser) -> User {
         let group = desired.group.clone().unwrap_or_else(|| self.primary_group_of(&user));
         if desired.group.is_some() {
@@ -397,7 +528,13 @@ impl Accounts<'_> {
     }
 
     /// Removes the user if it exists.
-    pub fn remove_user(&mut self, name: &str, with_home: bool, force: bool, local: bool) -> Result<(), ModuleError> {
+    pub fn remove_user(
+        &mut self,
+        name: &str,
+        with_home: bool,
+        force: bool,
+        local: bool,
+    ) -> Result<(), ModuleError> {
         self.host.declare(USER, name, true);
         let Some(user) = self.user(name)? else { return Ok(()) };
         let home = PathBuf::from(&user.entry.home);
@@ -409,7 +546,8 @@ impl Accounts<'_> {
         } else if with_home {
             self.host.files().require_no_mounts(&home)?;
         }
-        let mut change = Change::new(Action::Delete, USER, name).field("uid", user.entry.uid, Value::Null);
+        let mut change =
+            Change::new(Action::Delete, USER, name).field("uid", user.entry.uid, Value::Null);
         if with_home && !stays {
             change = change.field("home", user.entry.home.as_str(), Value::Null);
         }
@@ -427,7 +565,9 @@ impl Accounts<'_> {
         argv.push(name.into());
         match self.host.perform(&Command::new(argv).whole())? {
             // `userdel` exits with 12 if there was no home directory to remove.
-            Some(output) if output.code != 12 => output.require(&format!("cannot remove the user {name}")).map(|_| ())?,
+            Some(output) if output.code != 12 => {
+                output.require(&format!("cannot remove the user {name}")).map(|_| ())?
+            }
             _ => {}
         }
         if !self.host.is_live() {
@@ -436,8 +576,13 @@ impl Accounts<'_> {
         } else if self.user(name)?.is_some() {
             return Err(did_not_converge("user", name, &["state".into()]));
         } else if with_home && !stays && self.host.files().stat(&home)?.is_some() {
-            let failure = Failure::new(format!("the user {name} is removed, but the home folder {} is still there", home.display()));
-            return Err(failure.hint("`file` with `state: absent` removes it, or says why it cannot go").into());
+            let failure = Failure::new(format!(
+                "the user {name} is removed, but the home folder {} is still there",
+                home.display()
+            ));
+            return Err(failure
+                .hint("`file` with `state: absent` removes it, or says why it cannot go")
+                .into());
         }
         Ok(())
     }
@@ -452,8 +597,18 @@ fn to_value(user: &User, group: &str) -> Value {
     let PasswdEntry { uid, gid, comment, home, shell, .. } = &user.entry;
     let number = |planned: bool, n: u32| if planned { Value::Null } else { n.into() };
     let shadow = |s: &ShadowEntry| {
-        let days = [("least", s.least), ("most", s.most), ("warn", s.warn), ("inactive", s.inactive), ("expires", s.expires)];
-        Value::map(days.map(|(name, days)| (name, days.into())).into_iter().chain([("hash", s.hash.as_str().into())]))
+        let days = [
+            ("least", s.least),
+            ("most", s.most),
+            ("warn", s.warn),
+            ("inactive", s.inactive),
+            ("expires", s.expires),
+        ];
+        Value::map(
+            days.map(|(name, days)| (name, days.into()))
+                .into_iter()
+                .chain([("hash", s.hash.as_str().into())]),
+        )
     };
     Value::map([
         ("uid", number(user.planned, *uid)),
@@ -494,7 +649,13 @@ fn from_value(name: &str, state: &Value) -> Option<User> {
         },
         planned: number("uid").is_none(),
         planned_group: number("gid").is_none(),
-        groups: map.get("groups").and_then(Value::as_list).into_iter().flatten().map(Value::to_string).collect(),
+        groups: map
+            .get("groups")
+            .and_then(Value::as_list)
+            .into_iter()
+            .flatten()
+            .map(Value::to_string)
+            .collect(),
         shadow: map.get("shadow").filter(|s| !matches!(s, Value::Null)).map(shadow),
     })
 }

@@ -1,8 +1,14 @@
 //! Linux implementations of the system call wrappers.
 
-use rustix::fs::{AtFlags, CWD, FallocateFlags, IFlags, MemfdFlags, Mode, OFlags, ResolveFlags, SealFlags, StatxAttributes, StatxFlags};
+use rustix::fs::{
+    AtFlags, CWD, FallocateFlags, IFlags, MemfdFlags, Mode, OFlags, ResolveFlags, SealFlags,
+    StatxAttributes, StatxFlags,
+};
 use rustix::io::Errno;
-use rustix::net::{AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType, netlink, recv, sendto, socket_with};
+use rustix::net::{
+    AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType, netlink, recv, sendto,
+    socket_with,
+};
 use rustix::process::{Pid, PidfdFlags, Signal};
 use std::ffi::CStr;
 use std::fs::{self, File, OpenOptions};
@@ -29,13 +35,20 @@ pub(crate) fn end_with_parent() -> io::Result<()> {
 
 /// Creates a memfd, falling back to a temporary file on disk.
 pub(crate) fn memory_file() -> io::Result<File> {
-    let memory = rustix::fs::memfd_create("engine", MemfdFlags::CLOEXEC | MemfdFlags::ALLOW_SEALING);
+    let memory =
+        rustix::fs::memfd_create("engine", MemfdFlags::CLOEXEC | MemfdFlags::ALLOW_SEALING);
     memory.map(File::from).or_else(|_| tempfile::tempfile())
 }
 
 /// Punches a hole in a file: frees the range, which then reads as zeros. Returns true on success.
 pub(crate) fn give_back(file: &File, from: u64, length: u64) -> bool {
-    rustix::fs::fallocate(file, FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE, from, length).is_ok()
+    rustix::fs::fallocate(
+        file,
+        FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE,
+        from,
+        length,
+    )
+    .is_ok()
 }
 
 /// Seals a memfd so that it cannot grow. Ignores errors.
@@ -52,7 +65,13 @@ pub(crate) fn without_trace() -> i32 {
 /// support that.
 pub(crate) fn nameless(directory: &Path) -> Option<File> {
     let without_name = OFlags::TMPFILE.bits().cast_signed();
-    OpenOptions::new().write(true).read(true).mode(0o600).custom_flags(without_name).open(directory).ok()
+    OpenOptions::new()
+        .write(true)
+        .read(true)
+        .mode(0o600)
+        .custom_flags(without_name)
+        .open(directory)
+        .ok()
 }
 
 /// Starts asynchronous writeback of a file range, using `POSIX_FADV_DONTNEED`.
@@ -67,23 +86,33 @@ pub(crate) fn sync_disk(file: &File) -> io::Result<()> {
 
 /// Sets the mode of `path` without following a symlink, even if one replaces the path concurrently.
 pub(crate) fn set_mode(path: &Path, mode: u32) -> io::Result<()> {
-    let there = rustix::fs::open(path, OFlags::PATH | OFlags::NOFOLLOW | OFlags::CLOEXEC, Mode::empty())?;
-    match fs::set_permissions(format!("/proc/self/fd/{}", there.as_raw_fd()), fs::Permissions::from_mode(mode)) {
+    let there =
+        rustix::fs::open(path, OFlags::PATH | OFlags::NOFOLLOW | OFlags::CLOEXEC, Mode::empty())?;
+    match fs::set_permissions(
+        format!("/proc/self/fd/{}", there.as_raw_fd()),
+        fs::Permissions::from_mode(mode),
+    ) {
         // `/proc` is not mounted, for example in a chroot.
         Err(error) if error.kind() == io::ErrorKind::NotFound => set_mode_without_proc(path, mode),
         done => done,
     }
 }
 
-/// Sets the mode without /proc, by opening the path. Accepts only readable files and directories, since opening anything else may have side
-/// effects.
+/// Sets the mode without /proc, by opening the path. Accepts only readable files and directories,
+/// since opening anything else may have side effects.
 fn set_mode_without_proc(path: &Path, mode: u32) -> io::Result<()> {
     let kind = fs::symlink_metadata(path)?.file_type();
     if !kind.is_file() && !kind.is_dir() {
-        return Err(io::Error::new(io::ErrorKind::Unsupported, "its mode can only be set where /proc is mounted"));
+        return Err(io::Error::new(
+            io::ErrorKind::Unsupported,
+            "its mode can only be set where /proc is mounted",
+        ));
     }
     let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
-    Ok(rustix::fs::fchmod(rustix::fs::open(path, flags, Mode::empty())?, Mode::from_raw_mode(mode))?)
+    Ok(rustix::fs::fchmod(
+        rustix::fs::open(path, flags, Mode::empty())?,
+        Mode::from_raw_mode(mode),
+    )?)
 }
 
 /// Returns the `statx` attributes of a path without following a symlink, or none on an error.
@@ -92,7 +121,8 @@ fn attributes(path: &Path) -> StatxAttributes {
     found.map_or(StatxAttributes::empty(), |found| found.stx_attributes)
 }
 
-/// Returns true if the path is immutable or append-only (`chattr +i`, `+a`), so that nobody can remove it or its entries.
+/// Returns true if the path is immutable or append-only (`chattr +i`, `+a`), so that nobody can
+/// remove it or its entries.
 pub(crate) fn is_fixed(path: &Path) -> bool {
     attributes(path).intersects(StatxAttributes::IMMUTABLE | StatxAttributes::APPEND)
 }
@@ -106,7 +136,13 @@ pub(crate) fn is_mounted(path: &Path) -> bool {
 /// Opens a subdirectory. Fails with `XDEV` if it is a mount point. Also fails if it is a symlink.
 pub(crate) fn open_within(above: BorrowedFd<'_>, name: &CStr) -> rustix::io::Result<OwnedFd> {
     let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
-    match rustix::fs::openat2(above, name, flags, Mode::empty(), ResolveFlags::NO_XDEV | ResolveFlags::NO_SYMLINKS) {
+    match rustix::fs::openat2(
+        above,
+        name,
+        flags,
+        Mode::empty(),
+        ResolveFlags::NO_XDEV | ResolveFlags::NO_SYMLINKS,
+    ) {
         // `openat2` is unavailable before Linux 5.6, and under container engines that do not
         // support it.
         Err(Errno::NOSYS | Errno::PERM) => {
@@ -136,7 +172,8 @@ pub(crate) fn placeless(name: String) -> io::Result<SocketAddr> {
 
 /// Returns true if the directory is on a file system that is not mounted `noexec`.
 pub(crate) fn runs_programs(folder: &Path) -> bool {
-    rustix::fs::statvfs(folder).is_ok_and(|system| !system.f_flag.contains(rustix::fs::StatVfsMountFlags::NOEXEC))
+    rustix::fs::statvfs(folder)
+        .is_ok_and(|system| !system.f_flag.contains(rustix::fs::StatVfsMountFlags::NOEXEC))
 }
 
 /// Opens the master side of a new pseudo-terminal, with close-on-exec.
@@ -174,20 +211,25 @@ pub(crate) fn ask_network(request: &[u8], mut hear: impl FnMut(&[u8]) -> bool) -
     }
 }
 
-/// Sends a netfilter netlink request, which needs root, and returns the start of the first reply, or `None` on an error or timeout.
+/// Sends a netfilter netlink request, which needs root, and returns the start of the first reply,
+/// or `None` on an error or timeout.
 pub(crate) fn ask_firewall(question: &[u8]) -> Option<Vec<u8>> {
     netlink_request(netlink::NETFILTER, question)
 }
 
-/// Sends a `sock_diag` netlink request and returns the start of the first reply, or `None` on an error or timeout.
+/// Sends a `sock_diag` netlink request and returns the start of the first reply, or `None` on an
+/// error or timeout.
 pub(crate) fn ask_for_sockets(question: &[u8]) -> Option<Vec<u8>> {
     netlink_request(netlink::SOCK_DIAG, question)
 }
 
-/// Sends one netlink request and returns up to 256 bytes of the first reply. Returns `None` on an error or after one second.
+/// Sends one netlink request and returns up to 256 bytes of the first reply. Returns `None` on an
+/// error or after one second.
 fn netlink_request(whom: rustix::net::Protocol, question: &[u8]) -> Option<Vec<u8>> {
     use rustix::net::sockopt::{Timeout, set_socket_timeout};
-    let socket = socket_with(AddressFamily::NETLINK, SocketType::RAW, SocketFlags::CLOEXEC, Some(whom)).ok()?;
+    let socket =
+        socket_with(AddressFamily::NETLINK, SocketType::RAW, SocketFlags::CLOEXEC, Some(whom))
+            .ok()?;
     set_socket_timeout(&socket, Timeout::Recv, Some(std::time::Duration::from_secs(1))).ok()?;
     rustix::net::send(&socket, question, SendFlags::empty()).ok()?;
     let mut answer = vec![0; 256];
@@ -209,8 +251,16 @@ mod tests {
         std::os::unix::fs::symlink(&file, &link).unwrap();
         for path in [&file, &below] {
             set_mode_without_proc(path, 0o2710).unwrap();
-            assert_eq!(fs::metadata(path).unwrap().permissions().mode() & 0o7777, 0o2710, "{}", path.display());
+            assert_eq!(
+                fs::metadata(path).unwrap().permissions().mode() & 0o7777,
+                0o2710,
+                "{}",
+                path.display()
+            );
         }
-        assert!(set_mode_without_proc(&link, 0o600).is_err(), "nothing is done to what a link leads to");
+        assert!(
+            set_mode_without_proc(&link, 0o600).is_err(),
+            "nothing is done to what a link leads to"
+        );
     }
 }

@@ -61,14 +61,17 @@ pub(crate) fn sync_disk(_file: &File) -> io::Result<()> {
 /// Sets the mode of `path` without following symlinks. For a symlink, sets the mode of the link
 /// itself.
 pub(crate) fn set_mode(path: &Path, mode: u32) -> io::Result<()> {
-    let mode = Mode::from_raw_mode(mode.try_into().map_err(|_| io::Error::from(io::ErrorKind::InvalidInput))?);
+    let mode = Mode::from_raw_mode(
+        mode.try_into().map_err(|_| io::Error::from(io::ErrorKind::InvalidInput))?,
+    );
     Ok(rustix::fs::chmodat(CWD, path, mode, AtFlags::SYMLINK_NOFOLLOW)?)
 }
 
 /// Returns true if the path is immutable or append-only, so that nobody can remove it or its
 /// entries: the `uchg`, `uappnd`, `schg` and `sappnd` flags of chflags(1).
 pub(crate) fn is_fixed(path: &Path) -> bool {
-    std::fs::symlink_metadata(path).is_ok_and(|meta| std::os::macos::fs::MetadataExt::st_flags(&meta) & 0x0006_0006 != 0)
+    std::fs::symlink_metadata(path)
+        .is_ok_and(|meta| std::os::macos::fs::MetadataExt::st_flags(&meta) & 0x0006_0006 != 0)
 }
 
 /// Returns false: on macOS only directories can be mount points, and their device numbers identify

@@ -132,7 +132,12 @@ pub struct Pem {
 
 impl std::fmt::Debug for Pem {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "Pem {{ authorities: {}, client: {} }}", self.authorities.is_some(), self.client.is_some())
+        write!(
+            f,
+            "Pem {{ authorities: {}, client: {} }}",
+            self.authorities.is_some(),
+            self.client.is_some()
+        )
     }
 }
 
@@ -154,7 +159,8 @@ pub struct Response {
 impl Response {
     /// Returns all values of a header, joined by commas.
     pub fn header(&self, name: &str) -> Option<String> {
-        let values: Vec<&str> = self.headers.iter().filter(|(n, _)| n == name).map(|(_, v)| v.as_str()).collect();
+        let values: Vec<&str> =
+            self.headers.iter().filter(|(n, _)| n == name).map(|(_, v)| v.as_str()).collect();
         (!values.is_empty()).then(|| values.join(", "))
     }
 }
@@ -171,17 +177,25 @@ impl Host {
     pub fn fetch(&mut self, request: &Request) -> Result<Response, ModuleError> {
         if let Some(path) = request.url.strip_prefix("file://") {
             let path = PathBuf::from(decoded(path));
-            let body = self.files().bulk(&path)?.ok_or_else(|| ModuleError::failed(format!("{} does not exist", path.display())))?;
+            let body = self
+                .files()
+                .bulk(&path)?
+                .ok_or_else(|| ModuleError::failed(format!("{} does not exist", path.display())))?;
             return Ok(Response { url: request.url.clone(), body, ..Response::default() });
         }
         if !matches!(request.method.as_str(), "GET" | "HEAD" | "OPTIONS") {
             if !self.is_live() {
-                return Err(ModuleError::Unknown(format!("the answer to {} {}", request.method, without_password(&request.url))));
+                return Err(ModuleError::Unknown(format!(
+                    "the answer to {} {}",
+                    request.method,
+                    without_password(&request.url)
+                )));
             }
             self.require_approval()?;
         }
         let request = Request { environment: self.environment.clone(), ..request.clone() };
-        (self.http)(&request).map_err(|trouble| self.premature(Failure::new(trouble.to_string()).with("status", -1)))
+        (self.http)(&request)
+            .map_err(|trouble| self.premature(Failure::new(trouble.to_string()).with("status", -1)))
     }
 
     /// Sends a request that the caller guarantees is read-only, whatever its method, in plans too.
@@ -191,14 +205,21 @@ impl Host {
     /// See [`Host::fetch`].
     pub fn question(&mut self, request: &Request) -> Result<Response, ModuleError> {
         for tries in 0.. {
-            let timeout = self.time_left().map_or(request.timeout, |left| left.min(request.timeout));
-            let request = Request { timeout, environment: self.environment.clone(), ..request.clone() };
+            let timeout =
+                self.time_left().map_or(request.timeout, |left| left.min(request.timeout));
+            let request =
+                Request { timeout, environment: self.environment.clone(), ..request.clone() };
             let answer = (self.http)(&request).map_err(|trouble| {
-                let hint = format!("{} was asked: is that the right server, and does it run?", server_of(&request.url));
+                let hint = format!(
+                    "{} was asked: is that the right server, and does it run?",
+                    server_of(&request.url)
+                );
                 self.premature(Failure::new(trouble.to_string()).hint(hint).with("status", -1))
             })?;
             match retry::pause(&request.method, &answer, tries) {
-                Some(pause) if self.time_left().is_none_or(|left| left > pause) => self.pause(pause)?,
+                Some(pause) if self.time_left().is_none_or(|left| left > pause) => {
+                    self.pause(pause)?
+                }
                 _ => return Ok(answer),
             }
         }
@@ -231,12 +252,25 @@ impl Host {
     ///
     /// # Errors
     /// See [`Host::download`].
-    pub fn download_from(&mut self, url: &str, validate_certs: bool) -> Result<LargeContent, ModuleError> {
-        let response = self.fetch(&Request { timeout: Duration::from_secs(300), validate_certs, use_netrc: true, ..Request::get(url) })?;
+    pub fn download_from(
+        &mut self,
+        url: &str,
+        validate_certs: bool,
+    ) -> Result<LargeContent, ModuleError> {
+        let response = self.fetch(&Request {
+            timeout: Duration::from_secs(300),
+            validate_certs,
+            use_netrc: true,
+            ..Request::get(url)
+        })?;
         match response.status {
             Some(200) | None => Ok(response.body),
             Some(status) => {
-                let failure = Failure::new(format!("Failed to download {}: {status} {}", without_password(url), response.reason));
+                let failure = Failure::new(format!(
+                    "Failed to download {}: {status} {}",
+                    without_password(url),
+                    response.reason
+                ));
                 Err(self.premature(failure.with("status_code", i64::from(status))))
             }
         }
@@ -246,10 +280,15 @@ impl Host {
     /// services. Returns `ModuleError::Unknown` in a plan that has such tasks, and otherwise the
     /// failure itself.
     pub fn premature(&self, failure: Failure) -> ModuleError {
-        if self.may_be_helped() { ModuleError::Unknown(format!("now: {}", failure.message)) } else { failure.into() }
+        if self.may_be_helped() {
+            ModuleError::Unknown(format!("now: {}", failure.message))
+        } else {
+            failure.into()
+        }
     }
 
-    /// Converts a failure like `premature`, except that it stays a failure for a check-mode task within a real run.
+    /// Converts a failure like `premature`, except that it stays a failure for a check-mode task
+    /// within a real run.
     pub fn premature_in_plan(&self, failure: Failure) -> ModuleError {
         if self.looks_only { failure.into() } else { self.premature(failure) }
     }
@@ -281,7 +320,10 @@ fn decoded(path: &str) -> String {
     let bytes = path.as_bytes();
     let mut at = 0;
     while at < bytes.len() {
-        let hex = path.get(at + 1..at + 3).filter(|_| bytes[at] == b'%').and_then(|hex| u8::from_str_radix(hex, 16).ok());
+        let hex = path
+            .get(at + 1..at + 3)
+            .filter(|_| bytes[at] == b'%')
+            .and_then(|hex| u8::from_str_radix(hex, 16).ok());
         out.push(hex.unwrap_or(bytes[at]));
         at += if hex.is_some() { 3 } else { 1 };
     }
@@ -317,7 +359,9 @@ impl From<String> for Trouble {
 fn words(error: ureq::Error) -> String {
     let said = match error {
         // The libraries' message for this error is aimed at server developers.
-        ureq::Error::Io(e) if e.kind() == std::io::ErrorKind::UnexpectedEof => "the server closed the connection too early".to_string(),
+        ureq::Error::Io(e) if e.kind() == std::io::ErrorKind::UnexpectedEof => {
+            "the server closed the connection too early".to_string()
+        }
         ureq::Error::Io(e) => e.to_string(),
         ureq::Error::ConnectionFailed => "connection refused".to_string(),
         ureq::Error::HostNotFound => "the host name is not known".to_string(),
@@ -330,9 +374,13 @@ fn words(error: ureq::Error) -> String {
 /// Rewords a certificate verification error in OpenSSL's terms, which playbooks match on.
 fn certificate_problem(said: &str) -> Option<String> {
     let (_, problem) = said.split_once("invalid peer certificate: ")?;
-    let name = problem.strip_prefix("certificate not valid for name \"").and_then(|rest| rest.split_once('"'));
+    let name = problem
+        .strip_prefix("certificate not valid for name \"")
+        .and_then(|rest| rest.split_once('"'));
     Some(match name {
-        Some((name, _)) => format!("certificate verify failed: Hostname mismatch, certificate is not valid for '{name}' ({problem})"),
+        Some((name, _)) => format!(
+            "certificate verify failed: Hostname mismatch, certificate is not valid for '{name}' ({problem})"
+        ),
         None => format!("certificate verify failed: {problem}"),
     })
 }
@@ -345,20 +393,29 @@ fn certificate_problem(said: &str) -> Option<String> {
 pub fn ask(request: &Request) -> Result<Response, Trouble> {
     let login = request.login.clone().or_else(|| login_in(&request.url));
     let Some((user, password)) = login else {
-        let Some((user, password)) = environment::netrc(request) else { return send(request, None) };
+        let Some((user, password)) = environment::netrc(request) else {
+            return send(request, None);
+        };
         let mut request = request.clone();
         request.headers.retain(|(name, _)| !name.eq_ignore_ascii_case("authorization"));
         return send(&request, Some(authentication::basic(&user, &password)));
     };
-    let first = send(request, request.eager_login.then(|| authentication::basic(&user, &password)))?;
+    let first =
+        send(request, request.eager_login.then(|| authentication::basic(&user, &password)))?;
     let clean = without_password(&request.url);
     // Do not send the password after a redirect to another origin.
     let told = redirects::same_place(&clean, &first.url)
-        && !(first.url != clean && request.unredirected.iter().any(|name| name.eq_ignore_ascii_case("authorization")));
+        && !(first.url != clean
+            && request.unredirected.iter().any(|name| name.eq_ignore_ascii_case("authorization")));
     if first.status != Some(401) || !told {
         return Ok(first);
     }
-    let wanted: Vec<&str> = first.headers.iter().filter(|(name, _)| name == "www-authenticate").map(|(_, value)| value.as_str()).collect();
+    let wanted: Vec<&str> = first
+        .headers
+        .iter()
+        .filter(|(name, _)| name == "www-authenticate")
+        .map(|(_, value)| value.as_str())
+        .collect();
     let target = format!("/{}", first.url.splitn(4, '/').nth(3).unwrap_or_default());
     match authentication::answer(&wanted, (&user, &password), &request.method, &target) {
         Some(answer) if !(request.eager_login && answer.starts_with("Basic")) => {
@@ -368,7 +425,8 @@ pub fn ask(request: &Request) -> Result<Response, Trouble> {
     }
 }
 
-/// Sends a request with an optional `Authorization` value, and follows redirects within the request's timeout.
+/// Sends a request with an optional `Authorization` value, and follows redirects within the
+/// request's timeout.
 fn send(request: &Request, authorization: Option<String>) -> Result<Response, Trouble> {
     let mut request = Request { url: without_password(&request.url), ..request.clone() };
     request.headers.splice(0..0, authorization.map(|value| ("Authorization".to_owned(), value)));
@@ -376,28 +434,46 @@ fn send(request: &Request, authorization: Option<String>) -> Result<Response, Tr
     for _ in 0..=redirects::LIMIT {
         let started = Instant::now();
         let answer = exchange(&request);
-        // The path and the query are left out because webhooks and signed URLs keep their secrets there.
+        // The path and the query are left out because webhooks and signed URLs keep their secrets
+        // there.
         let status = answer.as_ref().ok().and_then(|answer| answer.status);
         tracing::debug!(method = request.method, server = server_of(&request.url), ?status, elapsed = ?started.elapsed(), "HTTP request");
         let answer = answer?;
-        match redirects::next(&request, answer.status.unwrap_or_default(), answer.header("location").as_deref()) {
+        match redirects::next(
+            &request,
+            answer.status.unwrap_or_default(),
+            answer.header("location").as_deref(),
+        ) {
             None => return Ok(answer),
-            Some(next) => request = Request { timeout: until.saturating_duration_since(Instant::now()), ..next },
+            Some(next) => {
+                request =
+                    Request { timeout: until.saturating_duration_since(Instant::now()), ..next }
+            }
         }
     }
     Err(format!("more than {} redirections", redirects::LIMIT).into())
 }
 
-/// Sends one request, through a proxy if one applies, and reads the whole response. Does not follow redirects.
+/// Sends one request, through a proxy if one applies, and reads the whole response. Does not follow
+/// redirects.
 fn exchange(request: &Request) -> Result<Response, Trouble> {
-    let uri: Uri = request.url.parse().map_err(|e| format!("{:?} is not an address: {e}", request.url))?;
+    let uri: Uri =
+        request.url.parse().map_err(|e| format!("{:?} is not an address: {e}", request.url))?;
     let proxy = environment::proxy(request, &uri)?;
     let proxied = proxy.as_ref().and_then(|proxy| proxy::Proxied::of(&uri, proxy));
     let proxy = proxy.filter(|_| proxied.is_none());
-    let kept = request.connections.as_ref().filter(|_| proxied.is_none()).map(|kept| (kept, Purpose::of(request, &uri, proxy.as_ref())));
-    let (uri, more, whole) = proxied.map_or_else(|| (uri, Vec::new(), proxy::Whole::default()), |it| (it.uri, it.headers, it.whole));
+    let kept = request
+        .connections
+        .as_ref()
+        .filter(|_| proxied.is_none())
+        .map(|kept| (kept, Purpose::of(request, &uri, proxy.as_ref())));
+    let (uri, more, whole) = proxied.map_or_else(
+        || (uri, Vec::new(), proxy::Whole::default()),
+        |it| (it.uri, it.headers, it.whole),
+    );
     let mut built = HttpRequest::builder().method(request.method.as_str()).uri(uri);
-    let chosen = request.headers.iter().any(|(name, _)| name.eq_ignore_ascii_case("accept-encoding"));
+    let chosen =
+        request.headers.iter().any(|(name, _)| name.eq_ignore_ascii_case("accept-encoding"));
     if request.decompress && !chosen {
         built = built.header("Accept-Encoding", "gzip");
     }
@@ -405,25 +481,40 @@ fn exchange(request: &Request) -> Result<Response, Trouble> {
         built = built.header(name, value);
     }
     // A `Host` header set by the task takes precedence.
-    for (name, value) in more.iter().filter(|(name, _)| !request.headers.iter().any(|(given, _)| given.eq_ignore_ascii_case(name))) {
+    for (name, value) in more.iter().filter(|(name, _)| {
+        !request.headers.iter().any(|(given, _)| given.eq_ignore_ascii_case(name))
+    }) {
         built = built.header(*name, value);
     }
     let built = built.body(()).map_err(|e| e.to_string())?;
     let new = || Line::new(request, proxy.clone(), whole.clone());
-    let (line, mut answer) = connections::answer(request, &built, kept.as_ref(), new).map_err(words)?;
-    let headers = answer.headers().iter().map(|(n, v)| (n.as_str().to_string(), String::from_utf8_lossy(v.as_bytes()).into_owned()));
+    let (line, mut answer) =
+        connections::answer(request, &built, kept.as_ref(), new).map_err(words)?;
+    let headers = answer
+        .headers()
+        .iter()
+        .map(|(n, v)| (n.as_str().to_string(), String::from_utf8_lossy(v.as_bytes()).into_owned()));
     let mut response = Response {
         status: Some(answer.status().as_u16()),
-        reason: line.phrase.heard().unwrap_or_else(|| answer.status().canonical_reason().unwrap_or_default().to_string()),
+        reason: line
+            .phrase
+            .heard()
+            .unwrap_or_else(|| answer.status().canonical_reason().unwrap_or_default().to_string()),
         url: request.url.clone(),
         headers: headers.collect(),
         body: LargeContent::default(),
     };
     let broken = |why: String| Trouble::Broken { url: request.url.clone(), why };
-    let body = LargeContent::read(answer.body_mut().with_config().limit(request.limit).reader()).map_err(|e| broken(words(e.into())))?;
-    let packed =
-        request.decompress && !body.is_empty() && response.header("content-encoding").is_some_and(|e| e.eq_ignore_ascii_case("gzip"));
-    response.body = if packed { gunzip(&body, request.limit).map_err(|e| broken(e.to_string()))? } else { body };
+    let body = LargeContent::read(answer.body_mut().with_config().limit(request.limit).reader())
+        .map_err(|e| broken(words(e.into())))?;
+    let packed = request.decompress
+        && !body.is_empty()
+        && response.header("content-encoding").is_some_and(|e| e.eq_ignore_ascii_case("gzip"));
+    response.body = if packed {
+        gunzip(&body, request.limit).map_err(|e| broken(e.to_string()))?
+    } else {
+        body
+    };
     drop(answer);
     if let Some((kept, purpose)) = kept {
         kept.keep(purpose, line);

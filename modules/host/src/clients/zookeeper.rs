@@ -163,7 +163,8 @@ impl Session {
     /// # Errors
     /// Fails if the server returns an error or disconnects.
     pub fn read(&mut self, path: &str) -> Result<Option<Node>, ModuleError> {
-        let answer = self.ask(4, path, |record| _ = record.byte(0)).map_err(|t| failed("read", path, &t))?;
+        let answer =
+            self.ask(4, path, |record| _ = record.byte(0)).map_err(|t| failed("read", path, &t))?;
         let Some(bytes) = answer else { return Ok(None) };
         let mut fields = Fields(&bytes);
         let node = (|| Some(Node { data: fields.buffer()?, stat: fields.stat()? }))();
@@ -175,15 +176,19 @@ impl Session {
     /// # Errors
     /// Fails if the server returns an error or disconnects.
     pub fn children(&mut self, path: &str) -> Result<Option<Vec<String>>, ModuleError> {
-        let answer = self.ask(8, path, |record| _ = record.byte(0)).map_err(|t| failed("list", path, &t))?;
+        let answer =
+            self.ask(8, path, |record| _ = record.byte(0)).map_err(|t| failed("list", path, &t))?;
         let Some(bytes) = answer else { return Ok(None) };
         let mut fields = Fields(&bytes);
         let names = (|| {
             let count = fields.int()?;
-            let mut name = || fields.buffer().map(|name| String::from_utf8_lossy(&name).into_owned());
+            let mut name =
+                || fields.buffer().map(|name| String::from_utf8_lossy(&name).into_owned());
             // An empty name or one with a slash would refer to another node when appended to the
             // path.
-            (0..count).map(|_| name().filter(|name| !name.is_empty() && !name.contains('/'))).collect::<Option<Vec<_>>>()
+            (0..count)
+                .map(|_| name().filter(|name| !name.is_empty() && !name.contains('/')))
+                .collect::<Option<Vec<_>>>()
         })();
         let mut names = names.ok_or_else(|| failed("list", path, &Trouble::Answer))?;
         names.sort();
@@ -206,7 +211,8 @@ impl Session {
         }
     }
 
-    /// Creates one node; one that already exists counts as success. Returns false if its parent is missing.
+    /// Creates one node; one that already exists counts as success. Returns false if its parent is
+    /// missing.
     fn create_one(&mut self, path: &str, data: &[u8]) -> Result<bool, ModuleError> {
         let done = self.ask(1, path, |record| {
             record.buffer(data).int(1).int(31).text("world").text("anyone").int(0);
@@ -229,27 +235,47 @@ impl Session {
         self.remove_at(path, recursive.then_some(MAX_REMOVAL_DEPTH), &mut MAX_REMOVAL_NODES.clone())
     }
 
-    /// Removes a node and, if `levels` is `Some`, its descendants to at most that depth. `left` is the remaining budget of nodes; exceeding
-    /// either limit fails.
-    fn remove_at(&mut self, path: &str, levels: Option<usize>, left: &mut usize) -> Result<(), ModuleError> {
+    /// Removes a node and, if `levels` is `Some`, its descendants to at most that depth. `left` is
+    /// the remaining budget of nodes; exceeding either limit fails.
+    fn remove_at(
+        &mut self,
+        path: &str,
+        levels: Option<usize>,
+        left: &mut usize,
+    ) -> Result<(), ModuleError> {
         if let Some(levels) = levels {
             let names = self.children(path)?.unwrap_or_default();
             if levels == 0 && !names.is_empty() {
-                return Err(failed("remove", path, &Trouble::Refused("there are more nodes beneath each other than can be")));
+                return Err(failed(
+                    "remove",
+                    path,
+                    &Trouble::Refused("there are more nodes beneath each other than can be"),
+                ));
             }
             *left = left.checked_sub(names.len()).ok_or_else(|| {
                 failed("remove", path, &Trouble::Refused("there are too many nodes beneath it for one task: remove some of them first"))
             })?;
             for name in names {
-                self.remove_at(&format!("{}/{name}", path.trim_end_matches('/')), Some(levels - 1), left)?;
+                self.remove_at(
+                    &format!("{}/{name}", path.trim_end_matches('/')),
+                    Some(levels - 1),
+                    left,
+                )?;
             }
         }
-        self.ask(2, path, |record| _ = record.int(-1)).map(|_| ()).map_err(|trouble| failed("remove", path, &trouble))
+        self.ask(2, path, |record| _ = record.int(-1))
+            .map(|_| ())
+            .map_err(|trouble| failed("remove", path, &trouble))
     }
 
-    /// Sends the request with opcode `kind` for a path, with further fields written by `more`, and returns the reply's payload, or `None`
-    /// if there is no such node.
-    fn ask(&mut self, kind: i32, path: &str, more: impl FnOnce(&mut Record)) -> Result<Option<Vec<u8>>, Trouble> {
+    /// Sends the request with opcode `kind` for a path, with further fields written by `more`, and
+    /// returns the reply's payload, or `None` if there is no such node.
+    fn ask(
+        &mut self,
+        kind: i32,
+        path: &str,
+        more: impl FnOnce(&mut Record),
+    ) -> Result<Option<Vec<u8>>, Trouble> {
         self.xid += 1;
         let mut record = Record::default();
         record.int(self.xid).int(kind).text(path);
@@ -281,11 +307,15 @@ impl Session {
         // Allocate as data arrives instead of trusting the announced length.
         let mut bytes = Vec::new();
         let read = (&mut self.stream).take(length.into()).read_to_end(&mut bytes)?;
-        if read < length as usize { Err(std::io::Error::from(std::io::ErrorKind::UnexpectedEof).into()) } else { Ok(bytes) }
+        if read < length as usize {
+            Err(std::io::Error::from(std::io::ErrorKind::UnexpectedEof).into())
+        } else {
+            Ok(bytes)
+        }
     }
 
-    /// Reads the reply with this `xid`, skipping unsolicited messages. The inner result is its payload, or the meaning of the server's
-    /// error code.
+    /// Reads the reply with this `xid`, skipping unsolicited messages. The inner result is its
+    /// payload, or the meaning of the server's error code.
     fn answer(&mut self, xid: i32) -> Result<Result<Vec<u8>, &'static str>, Trouble> {
         let mut passed_over = 0;
         for _ in 0..=MAX_UNSOLICITED_MESSAGES {
@@ -294,7 +324,11 @@ impl Session {
             let head = (|| Some((fields.int()?, fields.long()?, fields.int()?)))();
             let (given, _, code) = head.ok_or(Trouble::Answer)?;
             if given == xid {
-                return Ok(if code == 0 { Ok(fields.0.to_vec()) } else { Err(describe_error_code(code)) });
+                return Ok(if code == 0 {
+                    Ok(fields.0.to_vec())
+                } else {
+                    Err(describe_error_code(code))
+                });
             }
             // Events are small: a type, a state and a path.
             passed_over += bytes.len();

@@ -51,23 +51,36 @@ impl Gate {
     pub(crate) fn new() -> Option<Gate> {
         Path::new("/proc/self/fd").is_dir().then_some(())?;
         let ((told, tells), (hears, answer)) = (io::pipe().ok()?, io::pipe().ok()?);
-        let inherited = [fcntl_dupfd_cloexec(tells, MIN_INHERITED_FD).ok()?, fcntl_dupfd_cloexec(hears, MIN_INHERITED_FD).ok()?];
+        let inherited = [
+            fcntl_dupfd_cloexec(tells, MIN_INHERITED_FD).ok()?,
+            fcntl_dupfd_cloexec(hears, MIN_INHERITED_FD).ok()?,
+        ];
         Some(Gate { told, answer, inherited })
     }
 
     /// Returns the hook's shell command. It reports the output of `teller`, which must contain no
     /// empty lines, and succeeds if the gate is opened.
     pub(crate) fn script(&self, teller: &str) -> String {
-        let [tells, hears] = self.inherited.each_ref().map(|end| format!("/proc/$PPID/fd/{}", end.as_raw_fd()));
+        let [tells, hears] =
+            self.inherited.each_ref().map(|end| format!("/proc/$PPID/fd/{}", end.as_raw_fd()));
         format!("test -p {tells} && {{ {teller} && echo; }} >{tells} && read -r answer <{hears}")
     }
 
     /// Starts the program and waits until it reaches the gate or exits.
-    pub(crate) fn start(self, command: &Command, around: &Surroundings<'_>) -> Result<AtGate, ModuleError> {
+    pub(crate) fn start(
+        self,
+        command: &Command,
+        around: &Surroundings<'_>,
+    ) -> Result<AtGate, ModuleError> {
         let Gate { mut told, answer, inherited } = self;
-        let broken = |e: io::Error| ModuleError::failed(format!("cannot hear from `{}`: {}", command.line(), words_of(&e)));
+        let broken = |e: io::Error| {
+            ModuleError::failed(format!("cannot hear from `{}`: {}", command.line(), words_of(&e)))
+        };
         super::scope::enter();
-        inherited.iter().try_for_each(|end| fcntl_setfd(end, FdFlags::empty())).map_err(|e| broken(e.into()))?;
+        inherited
+            .iter()
+            .try_for_each(|end| fcntl_setfd(end, FdFlags::empty()))
+            .map_err(|e| broken(e.into()))?;
         let mut started = unbreakable::start(command, around)?;
         drop(inherited);
         let heard = read_report(&mut started, &mut told);
@@ -101,7 +114,12 @@ fn read_report(started: &mut Started, pipe: &mut PipeReader) -> io::Result<Optio
 
 impl AtGate {
     /// Opens the gate if `opens` is true and refuses otherwise, then waits for the program to exit.
-    pub(crate) fn finish(self, opens: bool, command: &Command, around: &Surroundings<'_>) -> Result<(Passage, Output), ModuleError> {
+    pub(crate) fn finish(
+        self,
+        opens: bool,
+        command: &Command,
+        around: &Surroundings<'_>,
+    ) -> Result<(Passage, Output), ModuleError> {
         let AtGate { started, mut answer, told } = self;
         // Register the program before opening the gate, so that `Children::end` either waits for it
         // or keeps the gate closed.
@@ -126,7 +144,11 @@ mod tests {
 
     /// Runs `program`, in which `$0` is the hook, and lets `opens` decide at the gate. Returns the
     /// hook's report, the outcome and the output.
-    fn run_gated(program: &str, teller: &str, opens: impl FnOnce(&Children) -> bool) -> Option<(Option<String>, Passage, String)> {
+    fn run_gated(
+        program: &str,
+        teller: &str,
+        opens: impl FnOnce(&Children) -> bool,
+    ) -> Option<(Option<String>, Passage, String)> {
         let (gate, children) = (Gate::new().expect("pipes"), Children::default());
         let around = Surroundings { environment: &[], deadline: None, children: &children };
         let command = Command::new(["sh", "-c", program, &gate.script(teller)]).whole();
@@ -141,18 +163,33 @@ mod tests {
     #[test]
     fn a_program_goes_on_only_if_it_is_let_through() {
         let told = Some("1\n2\n\n".to_string());
-        assert_eq!(run_gated(PROGRAM, "seq 2", |_| true), Some((told.clone(), Passage::Passed, "before\nafter\n".into())));
-        assert_eq!(run_gated(PROGRAM, "seq 2", |_| false), Some((told, Passage::Refused, "before\n".into())));
-        assert_eq!(run_gated(PROGRAM, "true", |_| true), Some((Some("\n".into()), Passage::Passed, "before\nafter\n".into())));
+        assert_eq!(
+            run_gated(PROGRAM, "seq 2", |_| true),
+            Some((told.clone(), Passage::Passed, "before\nafter\n".into()))
+        );
+        assert_eq!(
+            run_gated(PROGRAM, "seq 2", |_| false),
+            Some((told, Passage::Refused, "before\n".into()))
+        );
+        assert_eq!(
+            run_gated(PROGRAM, "true", |_| true),
+            Some((Some("\n".into()), Passage::Passed, "before\nafter\n".into()))
+        );
         let (much, ..) = run_gated(PROGRAM, "seq 100000", |_| true).expect("ends");
         assert_eq!(much.map(|told| told.lines().count()), Some(100_001), "more than a pipe holds");
     }
 
     #[test]
     fn a_program_may_end_before_the_gate() {
-        assert_eq!(run_gated(PROGRAM, "false", |_| true), Some((None, Passage::NotReached, "before\n".into())));
+        assert_eq!(
+            run_gated(PROGRAM, "false", |_| true),
+            Some((None, Passage::NotReached, "before\n".into()))
+        );
         let leaves_a_daemon = "sleep 5 & echo early";
-        assert_eq!(run_gated(leaves_a_daemon, "true", |_| true), Some((None, Passage::NotReached, "early\n".into())));
+        assert_eq!(
+            run_gated(leaves_a_daemon, "true", |_| true),
+            Some((None, Passage::NotReached, "early\n".into()))
+        );
     }
 
     #[test]

@@ -25,7 +25,8 @@ pub fn allow() {
 /// Moves the agent into its own scope, once. Does nothing without systemd or root privileges.
 pub(crate) fn enter() {
     static ENTERED: OnceLock<()> = OnceLock::new();
-    let has_systemd = || rustix::process::geteuid().is_root() && Path::new("/run/systemd/system").is_dir();
+    let has_systemd =
+        || rustix::process::geteuid().is_root() && Path::new("/run/systemd/system").is_dir();
     if IS_AGENT.load(Ordering::Relaxed) && has_systemd() {
         ENTERED.get_or_init(ask);
     }
@@ -44,13 +45,32 @@ fn ask() {
         return;
     }
     let id = std::process::id();
-    let name = format!("engine-{id}-{}.scope", crate::state_files::run_lock::began(id).unwrap_or_default());
-    let manager = ["org.freedesktop.systemd1", "/org/freedesktop/systemd1", "org.freedesktop.systemd1.Manager", "StartTransientUnit"];
+    let name = format!(
+        "engine-{id}-{}.scope",
+        crate::state_files::run_lock::began(id).unwrap_or_default()
+    );
+    let manager = [
+        "org.freedesktop.systemd1",
+        "/org/freedesktop/systemd1",
+        "org.freedesktop.systemd1.Manager",
+        "StartTransientUnit",
+    ];
     let id = id.to_string();
-    let properties = ["2", "Description", "s", "What engine does on this host", "PIDs", "au", "1", &id];
+    let properties =
+        ["2", "Description", "s", "What engine does on this host", "PIDs", "au", "1", &id];
     let mut command = Command::new("busctl");
-    command.arg("call").args(manager).args(["ssa(sv)a(sa(sv))", &name, "fail"]).args(properties).arg("0");
-    let asked = command.current_dir("/").stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).status();
+    command
+        .arg("call")
+        .args(manager)
+        .args(["ssa(sv)a(sa(sv))", &name, "fail"])
+        .args(properties)
+        .arg("0");
+    let asked = command
+        .current_dir("/")
+        .stdin(Stdio::null())
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .status();
     let (is_asked, began) = (asked.is_ok_and(|status| status.success()), Instant::now());
     // systemd replies before the move is complete.
     while is_asked && !is_in(&name) && began.elapsed() < SCOPE_TIMEOUT {

@@ -54,11 +54,13 @@ impl Stream {
         }
     }
 
-    /// Hands the pipe to a background thread that discards further output, so that a daemon holding it does not stall.
+    /// Hands the pipe to a background thread that discards further output, so that a daemon holding
+    /// it does not stall.
     fn leave(&mut self) {
         if let Some(mut from) = self.from.take() {
             std::thread::spawn(move || {
-                let waits = fcntl_getfl(&from).and_then(|flags| fcntl_setfl(&from, flags - OFlags::NONBLOCK));
+                let waits = fcntl_getfl(&from)
+                    .and_then(|flags| fcntl_setfl(&from, flags - OFlags::NONBLOCK));
                 waits.is_ok().then(|| io::copy(&mut from, &mut io::sink()))
             });
         }
@@ -75,15 +77,25 @@ pub(super) struct Streams {
 impl Streams {
     /// Takes the stdout and stderr pipes of a child process.
     pub(super) fn of(child: &mut Child) -> io::Result<Streams> {
-        Ok(Streams { out: Stream::of(child.stdout.take())?, err: Stream::of(child.stderr.take())?, buffer: vec![0; 64 << 10] })
+        Ok(Streams {
+            out: Stream::of(child.stdout.take())?,
+            err: Stream::of(child.stderr.take())?,
+            buffer: vec![0; 64 << 10],
+        })
     }
 
     /// Collects output until the program exits, killing it after `deadline`, and then until its
     /// streams close, unless a daemon keeps them open. Returns the exit status and whether the
     /// program timed out.
-    pub(super) fn watch(&mut self, child: &mut Child, deadline: Option<Instant>, children: &Children) -> io::Result<(ExitStatus, bool)> {
+    pub(super) fn watch(
+        &mut self,
+        child: &mut Child,
+        deadline: Option<Instant>,
+        children: &Children,
+    ) -> io::Result<(ExitStatus, bool)> {
         let end = ending(child.id());
-        let mut pause = if end.is_some() { Duration::from_secs(60) } else { Duration::from_micros(500) };
+        let mut pause =
+            if end.is_some() { Duration::from_secs(60) } else { Duration::from_micros(500) };
         let mut late: Option<Instant> = None;
         let status = loop {
             // Check for exit before reading, so that everything written before the exit is already
@@ -97,7 +109,8 @@ impl Streams {
                 None => deadline,
                 Some(since) => Some(since + GRACE),
             };
-            let left = next.map_or(pause, |next| next.saturating_duration_since(Instant::now()).min(pause));
+            let left = next
+                .map_or(pause, |next| next.saturating_duration_since(Instant::now()).min(pause));
             self.wait(end.as_ref(), left)?;
             if end.is_none() {
                 pause = (pause * 2).min(Duration::from_millis(20));
@@ -115,7 +128,10 @@ impl Streams {
             children.signal(Signal::KILL);
         }
         let ended = Instant::now();
-        while self.are_open() && ended.elapsed() < GRACE && self.wait(None, TRAILING_OUTPUT_TIMEOUT)? {
+        while self.are_open()
+            && ended.elapsed() < GRACE
+            && self.wait(None, TRAILING_OUTPUT_TIMEOUT)?
+        {
             self.read();
         }
         self.out.leave();
@@ -134,9 +150,16 @@ impl Streams {
 
     /// Waits until there is output to read or the program exits. Returns false on timeout.
     fn wait(&self, end: Option<&OwnedFd>, time: Duration) -> io::Result<bool> {
-        let streams = [&self.out, &self.err].into_iter().filter_map(|stream| stream.from.as_ref()).map(AsFd::as_fd);
-        let mut all: Vec<PollFd<'_>> = streams.chain(end.map(AsFd::as_fd)).map(|fd| PollFd::from_borrowed_fd(fd, PollFlags::IN)).collect();
-        let time = Timespec { tv_sec: time.as_secs().cast_signed(), tv_nsec: time.subsec_nanos().into() };
+        let streams = [&self.out, &self.err]
+            .into_iter()
+            .filter_map(|stream| stream.from.as_ref())
+            .map(AsFd::as_fd);
+        let mut all: Vec<PollFd<'_>> = streams
+            .chain(end.map(AsFd::as_fd))
+            .map(|fd| PollFd::from_borrowed_fd(fd, PollFlags::IN))
+            .collect();
+        let time =
+            Timespec { tv_sec: time.as_secs().cast_signed(), tv_nsec: time.subsec_nanos().into() };
         match poll(&mut all, Some(&time)) {
             Ok(ready) => Ok(ready > 0),
             Err(rustix::io::Errno::INTR) => Ok(true),

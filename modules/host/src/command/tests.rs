@@ -4,7 +4,14 @@ use super::*;
 use std::sync::Arc;
 
 fn run_command(command: &Command) -> Result<Output, ModuleError> {
-    run(command, &Surroundings { environment: &[("T".into(), "task".into())], deadline: None, children: &Children::default() })
+    run(
+        command,
+        &Surroundings {
+            environment: &[("T".into(), "task".into())],
+            deadline: None,
+            children: &Children::default(),
+        },
+    )
 }
 
 fn sh(script: &str) -> Command {
@@ -27,14 +34,19 @@ fn says_how_it_ended() {
         ("cat", 0, "", ""),
     ] {
         let output = run_command(&sh(script)).expect("runs");
-        assert_eq!((output.code, output.text().as_str(), output.errors().as_str()), (code, stdout, stderr), "{script}");
+        assert_eq!(
+            (output.code, output.text().as_str(), output.errors().as_str()),
+            (code, stdout, stderr),
+            "{script}"
+        );
     }
 }
 
 #[test]
 fn programs_of_modules_are_found_whatever_path_a_task_sets() {
     let environment = [("PATH".to_string(), "/nowhere".to_string())];
-    let around = Surroundings { environment: &environment, deadline: None, children: &Children::default() };
+    let around =
+        Surroundings { environment: &environment, deadline: None, children: &Children::default() };
     let command = Command::new(["sh", "-c", "printf %s \"$PATH\""]);
     assert_eq!(run(&command, &around).expect("found").text(), "/nowhere");
     assert!(failure(run(&Command { of_task: true, ..command }, &around)).contains("not found"));
@@ -56,7 +68,10 @@ fn carries_much_both_ways_without_deadlock() {
     let much = vec![b'x'; 3 << 20];
     let command = Command { stdin: Some(much.clone()), ..sh("cat; head -c 1000000 /dev/zero >&2") };
     let output = run_command(&command).expect("runs");
-    assert_eq!((output.stdout.len(), output.stderr.len(), output.cut), (much.len(), 1_000_000, false));
+    assert_eq!(
+        (output.stdout.len(), output.stderr.len(), output.cut),
+        (much.len(), 1_000_000, false)
+    );
 }
 
 #[test]
@@ -68,7 +83,8 @@ fn keeps_the_beginning_of_too_much() {
 #[test]
 fn ends_the_whole_group_in_time() {
     let started = Instant::now();
-    let command = Command { timeout: Some(Duration::from_millis(200)), ..sh("echo begun; sleep 60 & wait") };
+    let command =
+        Command { timeout: Some(Duration::from_millis(200)), ..sh("echo begun; sleep 60 & wait") };
     let message = failure(run_command(&command));
     assert!(message.contains("was ended after") && message.contains("sleep 60"), "{message}");
     assert!(started.elapsed() < Duration::from_secs(20));
@@ -76,7 +92,10 @@ fn ends_the_whole_group_in_time() {
 
 #[test]
 fn kills_what_does_not_listen() {
-    let command = Command { timeout: Some(Duration::from_millis(100)), ..sh("trap '' TERM; while :; do sleep 0.1; done") };
+    let command = Command {
+        timeout: Some(Duration::from_millis(100)),
+        ..sh("trap '' TERM; while :; do sleep 0.1; done")
+    };
     assert!(failure(run_command(&command)).contains("was ended"));
 }
 
@@ -84,7 +103,11 @@ fn kills_what_does_not_listen() {
 fn does_not_wait_for_a_daemon_left_behind() {
     let started = Instant::now();
     let output = run_command(&sh("sleep 5 & head -c 60000 /dev/zero; echo started")).expect("runs");
-    assert_eq!((output.stdout.len(), output.text().ends_with("started\n")), (60_008, true), "all that was written by its end");
+    assert_eq!(
+        (output.stdout.len(), output.text().ends_with("started\n")),
+        (60_008, true),
+        "all that was written by its end"
+    );
     assert!(started.elapsed() < Duration::from_secs(4));
 }
 
@@ -105,7 +128,13 @@ fn another_thread_can_end_it_for_good() {
 #[test]
 fn looks_where_administrators_programs_are() {
     let all = "/usr/local/bin:/usr/bin:/bin:/usr/local/sbin:/usr/sbin:/sbin";
-    for (own, expected) in [("", all), ("/opt/x:/bin:/usr/bin", "/opt/x:/bin:/usr/bin:/usr/local/bin:/usr/local/sbin:/usr/sbin:/sbin")] {
+    for (own, expected) in [
+        ("", all),
+        (
+            "/opt/x:/bin:/usr/bin",
+            "/opt/x:/bin:/usr/bin:/usr/local/bin:/usr/local/sbin:/usr/sbin:/sbin",
+        ),
+    ] {
         assert_eq!(search_path(own.into()), expected);
     }
 }
@@ -116,7 +145,12 @@ fn dies_with_whoever_started_it() {
     // process does.
     let start = || {
         let children = Children::default();
-        spawn(&sh("sleep 60"), &Surroundings { environment: &[], deadline: None, children: &children }, None).expect("starts")
+        spawn(
+            &sh("sleep 60"),
+            &Surroundings { environment: &[], deadline: None, children: &children },
+            None,
+        )
+        .expect("starts")
     };
     let mut child = std::thread::spawn(start).join().expect("no panic");
     assert_eq!(child.wait().expect("waited").signal(), Some(9));
@@ -128,7 +162,10 @@ fn names_what_cannot_be_started() {
         (Command::new(["no-such-program"]), "cannot run `no-such-program`: not found on this host"),
         (Command::new(["/no/such"]), "cannot run `/no/such`: not found: there is no such file"),
         (Command::new(["/etc"]), "cannot run `/etc`: Permission denied"),
-        (Command { cwd: Some("/no/dir".into()), ..sh("true") }, "cannot run `sh` in /no/dir: there is no such directory"),
+        (
+            Command { cwd: Some("/no/dir".into()), ..sh("true") },
+            "cannot run `sh` in /no/dir: there is no such directory",
+        ),
         (Command::default(), "there is no program to run"),
     ];
     for (command, expected) in cases {

@@ -54,11 +54,13 @@ impl OutputFile {
         self.file.try_clone().map(Stdio::from)
     }
 
-    /// Collects new output from the file, keeping at most `KEPT` bytes in all, and frees the memory of what was read.
+    /// Collects new output from the file, keeping at most `KEPT` bytes in all, and frees the memory
+    /// of what was read.
     fn take(&mut self, buffer: &mut [u8]) {
         // Detect truncation, as caused by `>/dev/stderr`: the punched hole contains data again.
         let mut first = [0];
-        let is_new = self.given_back && self.file.read_at(&mut first, 0).is_ok_and(|length| length == 1 && first != [0]);
+        let is_new = self.given_back
+            && self.file.read_at(&mut first, 0).is_ok_and(|length| length == 1 && first != [0]);
         if is_new || self.file.metadata().is_ok_and(|meta| meta.len() < self.read) {
             self.read = 0;
         }
@@ -81,8 +83,13 @@ impl OutputFile {
     }
 }
 
-/// Runs an uninterruptible command and captures its output. If `deadline` passes, fails but leaves the program running.
-pub(super) fn run(command: &Command, around: &Surroundings<'_>, deadline: Option<Instant>) -> Result<Output, ModuleError> {
+/// Runs an uninterruptible command and captures its output. If `deadline` passes, fails but leaves
+/// the program running.
+pub(super) fn run(
+    command: &Command,
+    around: &Surroundings<'_>,
+    deadline: Option<Instant>,
+) -> Result<Output, ModuleError> {
     scope::enter();
     start(command, around)?.finish(command, around, deadline)
 }
@@ -98,10 +105,18 @@ pub(super) struct Started {
 /// Starts an uninterruptible command and records it in the host's run lock, so that a later run
 /// waits for it.
 pub(super) fn start(command: &Command, around: &Surroundings<'_>) -> Result<Started, ModuleError> {
-    let unready = |e: io::Error| ModuleError::failed(format!("cannot run `{}`: {}", command.line(), words_of(&e))).before_anything();
+    let unready = |e: io::Error| {
+        ModuleError::failed(format!("cannot run `{}`: {}", command.line(), words_of(&e)))
+            .before_anything()
+    };
     let pages = [OutputFile::new().map_err(unready)?, OutputFile::new().map_err(unready)?];
-    let files = [input(command).map_err(unready)?, pages[0].side().map_err(unready)?, pages[1].side().map_err(unready)?];
-    let child = super::start(command, around, None, Some(files)).map_err(ModuleError::before_anything)?;
+    let files = [
+        input(command).map_err(unready)?,
+        pages[0].side().map_err(unready)?,
+        pages[1].side().map_err(unready)?,
+    ];
+    let child =
+        super::start(command, around, None, Some(files)).map_err(ModuleError::before_anything)?;
     run_lock::work_begins(child.id(), command.argv.first().map_or("", String::as_str));
     Ok(Started { child, pages, since: Instant::now() })
 }
@@ -109,13 +124,22 @@ pub(super) fn start(command: &Command, around: &Surroundings<'_>) -> Result<Star
 impl Started {
     /// Waits for the program to exit and returns its output. If `deadline` passes, fails but leaves
     /// the program running.
-    pub(super) fn finish(mut self, command: &Command, around: &Surroundings<'_>, deadline: Option<Instant>) -> Result<Output, ModuleError> {
+    pub(super) fn finish(
+        mut self,
+        command: &Command,
+        around: &Surroundings<'_>,
+        deadline: Option<Instant>,
+    ) -> Result<Output, ModuleError> {
         let ended = self.wait(deadline, None);
         around.children.leave();
-        let status = ended.map_err(|e| ModuleError::failed(format!("cannot wait for `{}`: {}", command.line(), words_of(&e))))?;
+        let status = ended.map_err(|e| {
+            ModuleError::failed(format!("cannot wait for `{}`: {}", command.line(), words_of(&e)))
+        })?;
         let Started { mut child, pages: [out, err], since } = self;
         let id = child.id();
-        let code = status.map_or(0, |status| status.code().unwrap_or_else(|| 128 + status.signal().unwrap_or(0)));
+        let code = status.map_or(0, |status| {
+            status.code().unwrap_or_else(|| 128 + status.signal().unwrap_or(0))
+        });
         let output = Output { code, stdout: out.kept, stderr: err.kept, cut: out.cut || err.cut };
         if status.is_some() {
             run_lock::work_ends(id);
@@ -126,7 +150,10 @@ impl Started {
             run_lock::work_ends(id);
         });
         let after = since.elapsed().as_secs_f64();
-        let failure = Failure::new(format!("`{}` is not done after {after:.0} s, the time limit of the task", command.line()));
+        let failure = Failure::new(format!(
+            "`{}` is not done after {after:.0} s, the time limit of the task",
+            command.line()
+        ));
         let failure =
             failure.hint("it is left to come to its end on the host, since half of it would be worse: a later apply waits for it");
         Err(failure.with("stdout", output.text()).with("stderr", output.errors()).into())
@@ -145,7 +172,11 @@ impl Started {
 
     /// Collects output until the program exits, and returns its exit status. Returns `None` if
     /// `deadline` passes or `pipe` becomes readable first.
-    fn wait(&mut self, deadline: Option<Instant>, pipe: Option<BorrowedFd<'_>>) -> io::Result<Option<ExitStatus>> {
+    fn wait(
+        &mut self,
+        deadline: Option<Instant>,
+        pipe: Option<BorrowedFd<'_>>,
+    ) -> io::Result<Option<ExitStatus>> {
         let mut buffer = vec![0; 64 << 10];
         let end = ending(self.child.id());
         let tick = if end.is_some() { DRAIN_INTERVAL } else { EXIT_POLL_INTERVAL };
@@ -161,9 +192,13 @@ impl Started {
                 return Ok(None);
             }
             let time = left.map_or(tick, |left| left.min(tick));
-            let time = Timespec { tv_sec: time.as_secs().cast_signed(), tv_nsec: time.subsec_nanos().into() };
+            let time = Timespec {
+                tv_sec: time.as_secs().cast_signed(),
+                tv_nsec: time.subsec_nanos().into(),
+            };
             let watched = pipe.into_iter().chain(end.as_ref().map(AsFd::as_fd));
-            let mut watched: Vec<PollFd<'_>> = watched.map(|file| PollFd::from_borrowed_fd(file, PollFlags::IN)).collect();
+            let mut watched: Vec<PollFd<'_>> =
+                watched.map(|file| PollFd::from_borrowed_fd(file, PollFlags::IN)).collect();
             match poll(&mut watched, Some(&time)) {
                 Ok(_) if pipe.is_some() && !watched[0].revents().is_empty() => return Ok(None),
                 Ok(_) | Err(rustix::io::Errno::INTR) => {}
@@ -185,8 +220,16 @@ mod tests {
     use super::*;
     use std::sync::Arc;
 
-    fn run_script(script: &str, limit: Option<Duration>, children: &Children) -> Result<Output, ModuleError> {
-        let command = Command { stdin: Some(b"in".to_vec()), timeout: limit, ..Command::new(["sh", "-c", script]).whole() };
+    fn run_script(
+        script: &str,
+        limit: Option<Duration>,
+        children: &Children,
+    ) -> Result<Output, ModuleError> {
+        let command = Command {
+            stdin: Some(b"in".to_vec()),
+            timeout: limit,
+            ..Command::new(["sh", "-c", script]).whole()
+        };
         super::super::run(&command, &Surroundings { environment: &[], deadline: None, children })
     }
 
@@ -199,9 +242,15 @@ mod tests {
             ("kill -9 $$", 137, "", ""),
         ] {
             let output = run_script(script, None, &Children::default()).expect("runs");
-            assert_eq!((output.code, output.text().as_str(), output.errors().as_str()), (code, stdout, stderr), "{script}");
+            assert_eq!(
+                (output.code, output.text().as_str(), output.errors().as_str()),
+                (code, stdout, stderr),
+                "{script}"
+            );
         }
-        let much = run_script("head -c 67108870 /dev/zero; sleep 1.5; echo", None, &Children::default()).expect("runs");
+        let much =
+            run_script("head -c 67108870 /dev/zero; sleep 1.5; echo", None, &Children::default())
+                .expect("runs");
         assert_eq!((much.stdout.len(), much.cut), (KEPT, true));
     }
 
@@ -216,12 +265,16 @@ mod tests {
             std::thread::sleep(Duration::from_millis(200));
             other.end()
         });
-        assert!(run_script(&script, None, &children).expect("its result").success() && file.exists());
+        assert!(
+            run_script(&script, None, &children).expect("its result").success() && file.exists()
+        );
         assert!(ender.join().expect("no panic"), "who ends all else has to wait");
 
         std::fs::remove_file(&file).expect("there");
         let late = run_script(&script, Some(Duration::from_millis(100)), &Children::default());
-        assert!(matches!(late, Err(ModuleError::Failed(failure)) if failure.message.contains("is not done after")));
+        assert!(
+            matches!(late, Err(ModuleError::Failed(failure)) if failure.message.contains("is not done after"))
+        );
         assert!(!file.exists());
         std::thread::sleep(Duration::from_millis(900));
         assert!(file.exists(), "it went on");

@@ -34,23 +34,41 @@ impl Choice {
     /// Fails on the first unknown name.
     pub fn of(names: &[String]) -> Result<Choice, String> {
         let wanted = Subset::chosen(names)?;
-        let parts = Subset::parts(names).map(|parts| parts.into_iter().map(str::to_owned).collect::<Vec<_>>());
+        let parts = Subset::parts(names)
+            .map(|parts| parts.into_iter().map(str::to_owned).collect::<Vec<_>>());
         // Including a name explicitly overrides its exclusion.
-        let refused = names.iter().filter_map(|name| name.strip_prefix('!')).filter(|name| !names.iter().any(|other| other == name));
-        let refused: Vec<String> = refused.filter(|name| *name != "all" && !super::GROUPS.contains(name)).map(str::to_owned).collect();
+        let refused = names
+            .iter()
+            .filter_map(|name| name.strip_prefix('!'))
+            .filter(|name| !names.iter().any(|other| other == name));
+        let refused: Vec<String> = refused
+            .filter(|name| *name != "all" && !super::GROUPS.contains(name))
+            .map(str::to_owned)
+            .collect();
         let is_found = |name: &str| match (name, &parts) {
             ("hardware", _) => wanted.contains(&Subset::Hardware),
             ("network", _) => wanted.contains(&Subset::Network),
             (name, Some(parts)) => parts.iter().any(|part| part == name),
-            (name, None) => wanted.contains(&Subset::Min) && !refused.iter().any(|refused| refused == name),
+            (name, None) => {
+                wanted.contains(&Subset::Min) && !refused.iter().any(|refused| refused == name)
+            }
         };
-        let needed = DEPENDENCIES.iter().filter(|(name, _)| is_found(name)).flat_map(|(_, needs)| needs.iter().copied()).collect();
+        let needed = DEPENDENCIES
+            .iter()
+            .filter(|(name, _)| is_found(name))
+            .flat_map(|(_, needs)| needs.iter().copied())
+            .collect();
         Ok(Choice { wanted, parts, refused, needed })
     }
 
     /// Returns the subsets to gather. Filter their facts with [`Choice::holds`].
     pub fn groups(&self) -> Vec<Subset> {
-        super::ALL.into_iter().filter(|subset| self.wanted.contains(subset) || *subset == Subset::Min && !self.needed.is_empty()).collect()
+        super::ALL
+            .into_iter()
+            .filter(|subset| {
+                self.wanted.contains(subset) || *subset == Subset::Min && !self.needed.is_empty()
+            })
+            .collect()
     }
 
     /// Returns true if a fact of the given subset is selected.
@@ -62,7 +80,8 @@ impl Choice {
             _ => self.wanted.contains(&group),
         };
         // Facts of another subset may have the same prefix.
-        let is_refused = self.refused.iter().any(|part| Subset::named(part) == Some(group) && is_own(part));
+        let is_refused =
+            self.refused.iter().any(|part| Subset::named(part) == Some(group) && is_own(part));
         is_wanted && !is_refused || is_least && self.needed.iter().any(|part| is_own(part))
     }
 }
@@ -85,10 +104,22 @@ mod tests {
             (Subset::Virtual, "virtualization_type"),
         ];
         for (names, told) in [
-            ("all", "date_time distribution env hostname pkg_mgr mounts memtotal_mb default_ipv4 virtualization_type"),
-            ("all !date_time", "distribution env hostname pkg_mgr mounts memtotal_mb default_ipv4 virtualization_type"),
-            ("all !mounts !env", "date_time distribution hostname pkg_mgr memtotal_mb default_ipv4 virtualization_type"),
-            ("all !facter !ohai", "date_time distribution env hostname pkg_mgr mounts memtotal_mb default_ipv4 virtualization_type"),
+            (
+                "all",
+                "date_time distribution env hostname pkg_mgr mounts memtotal_mb default_ipv4 virtualization_type",
+            ),
+            (
+                "all !date_time",
+                "distribution env hostname pkg_mgr mounts memtotal_mb default_ipv4 virtualization_type",
+            ),
+            (
+                "all !mounts !env",
+                "date_time distribution hostname pkg_mgr memtotal_mb default_ipv4 virtualization_type",
+            ),
+            (
+                "all !facter !ohai",
+                "date_time distribution env hostname pkg_mgr mounts memtotal_mb default_ipv4 virtualization_type",
+            ),
             ("!date_time", "distribution env hostname pkg_mgr"),
             ("!all", "date_time distribution env hostname pkg_mgr"),
             ("!all !date_time", "distribution env hostname pkg_mgr"),
@@ -96,14 +127,20 @@ mod tests {
             ("!all !min virtual", "virtualization_type"),
             ("!all !min network", "distribution hostname default_ipv4"),
             ("!all !min env date_time !date_time", "date_time env"),
-            ("all !hardware !distribution", "date_time distribution env hostname pkg_mgr default_ipv4 virtualization_type"),
+            (
+                "all !hardware !distribution",
+                "date_time distribution env hostname pkg_mgr default_ipv4 virtualization_type",
+            ),
             ("!distribution !pkg_mgr !service_mgr", "date_time env hostname"),
             ("!min", ""),
         ] {
             let names: Vec<String> = names.split(' ').map(str::to_owned).collect();
             let choice = Choice::of(&names).expect("known names");
             let groups = choice.groups();
-            let held = FACTS.iter().filter(|(group, fact)| groups.contains(group) && choice.holds(*group, fact)).map(|(_, fact)| *fact);
+            let held = FACTS
+                .iter()
+                .filter(|(group, fact)| groups.contains(group) && choice.holds(*group, fact))
+                .map(|(_, fact)| *fact);
             assert_eq!(held.collect::<Vec<_>>().join(" "), told, "{names:?}");
         }
         assert!(Choice::of(&["!dat_time".to_owned()]).is_err());

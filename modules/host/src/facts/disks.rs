@@ -10,17 +10,26 @@ use std::path::Path;
 type Links = BTreeMap<&'static str, BTreeMap<String, Vec<String>>>;
 
 /// The directories of udev symlinks, keyed by fact name.
-const LINK_DIRECTORIES: [(&str, &str); 4] =
-    [("paths", "/dev/disk/by-path"), ("ids", "/dev/disk/by-id"), ("uuids", "/dev/disk/by-uuid"), ("labels", "/dev/disk/by-label")];
+const LINK_DIRECTORIES: [(&str, &str); 4] = [
+    ("paths", "/dev/disk/by-path"),
+    ("ids", "/dev/disk/by-id"),
+    ("uuids", "/dev/disk/by-uuid"),
+    ("labels", "/dev/disk/by-label"),
+];
 
 pub(super) fn gather(facts: &mut Facts) {
-    let mut links: Links = LINK_DIRECTORIES.into_iter().map(|(kind, folder)| (kind, links_by_device(Path::new(folder)))).collect();
+    let mut links: Links = LINK_DIRECTORIES
+        .into_iter()
+        .map(|(kind, folder)| (kind, links_by_device(Path::new(folder))))
+        .collect();
     let block = Device::at("/sys/block");
     let names = block.names_in(".");
     links.insert("masters", masters(&block, &names));
     put(facts, "devices", devices(&block, &names, &links));
     let list = |names: &Vec<String>| Value::list(names.iter().map(Value::str));
-    let by_kind = links.iter().map(|(kind, names)| (*kind, Value::map(names.iter().map(|(device, names)| (device, list(names))))));
+    let by_kind = links.iter().map(|(kind, names)| {
+        (*kind, Value::map(names.iter().map(|(device, names)| (device, list(names)))))
+    });
     put(facts, "device_links", Value::map(by_kind));
 }
 
@@ -30,7 +39,10 @@ fn links_by_device(folder: &Path) -> BTreeMap<String, Vec<String>> {
     for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
         let Ok(target) = std::fs::read_link(entry.path()) else { continue };
         let device = target.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        found.entry(device).or_default().push(entry.file_name().to_string_lossy().replace("\\x20", " "));
+        found
+            .entry(device)
+            .or_default()
+            .push(entry.file_name().to_string_lossy().replace("\\x20", " "));
     }
     found.values_mut().for_each(|names| names.sort());
     found
@@ -49,8 +61,11 @@ fn masters(block: &Device, names: &[String]) -> BTreeMap<String, Vec<String>> {
 
 /// Returns a device's `links` fact: its IDs, labels, masters, paths and UUIDs.
 fn links_of(links: &Links, device: &str) -> Value {
-    let names = |kind: &str| links.get(kind).and_then(|l| l.get(device)).cloned().unwrap_or_default();
-    Value::map(["ids", "labels", "masters", "paths", "uuids"].map(|kind| (kind, Value::from(names(kind)))))
+    let names =
+        |kind: &str| links.get(kind).and_then(|l| l.get(device)).cloned().unwrap_or_default();
+    Value::map(
+        ["ids", "labels", "masters", "paths", "uuids"].map(|kind| (kind, Value::from(names(kind)))),
+    )
 }
 
 fn devices(block: &Device, names: &[String], links: &Links) -> Map {
@@ -58,7 +73,8 @@ fn devices(block: &Device, names: &[String], links: &Links) -> Map {
     // disks are kept.
     let is_made_up = |name: &str| {
         let place = || std::fs::read_link(Path::new("/sys/block").join(name)).unwrap_or_default();
-        ["ram", "fd"].iter().any(|kind| name.starts_with(kind)) && place().to_string_lossy().contains("virtual")
+        ["ram", "fd"].iter().any(|kind| name.starts_with(kind))
+            && place().to_string_lossy().contains("virtual")
     };
     names
         .iter()
@@ -118,7 +134,9 @@ fn holders(device: &Device) -> Vec<String> {
 fn partitions(device: &Device, name: &str, links: &Links) -> Map {
     let mut names = device.names_in(".");
     names.retain(|n| n.starts_with(name) && device.line(&format!("{n}/partition")).is_some());
-    let uuids = |part: &str| links.get("uuids").and_then(|l| l.get(part)).and_then(|names| names.first()).cloned();
+    let uuids = |part: &str| {
+        links.get("uuids").and_then(|l| l.get(part)).and_then(|names| names.first()).cloned()
+    };
     let described = |part: String| {
         let folder = device.below(&part);
         let number = |file: &str| folder.number::<u64>(file).unwrap_or(0);
@@ -137,9 +155,21 @@ fn partitions(device: &Device, name: &str, links: &Links) -> Map {
 
 /// Formats a size in bytes, for example as `1.00 GB`.
 fn format_size(bytes: u64) -> String {
-    let units = [("YB", 80), ("ZB", 70), ("EB", 60), ("PB", 50), ("TB", 40), ("GB", 30), ("MB", 20), ("KB", 10)];
+    let units = [
+        ("YB", 80),
+        ("ZB", 70),
+        ("EB", 60),
+        ("PB", 50),
+        ("TB", 40),
+        ("GB", 30),
+        ("MB", 20),
+        ("KB", 10),
+    ];
     let unit = units.iter().find(|(_, power)| *power < 64 && bytes >= 1 << power);
-    unit.map_or_else(|| format!("{bytes}.00 Bytes"), |(name, power)| format!("{:.2} {name}", bytes as f64 / (1u64 << power) as f64))
+    unit.map_or_else(
+        || format!("{bytes}.00 Bytes"),
+        |(name, power)| format!("{:.2} {name}", bytes as f64 / (1u64 << power) as f64),
+    )
 }
 
 #[cfg(test)]
@@ -175,7 +205,9 @@ mod tests {
         let block = Device::at(folder.path());
         let names = block.names_in(".");
         let devices = devices(&block, &names, &Links::from([("masters", masters(&block, &names))]));
-        let told = |fact: &str| devices.get("sda").and_then(|disk| disk.get(fact)).map(Value::to_string).unwrap();
+        let told = |fact: &str| {
+            devices.get("sda").and_then(|disk| disk.get(fact)).map(Value::to_string).unwrap()
+        };
         assert_eq!(["size", "model", "vendor"].map(told), ["2.00 MB", "Disk", "None"]);
         assert_eq!(
             told("partitions"),

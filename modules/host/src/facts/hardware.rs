@@ -15,17 +15,24 @@ pub(super) fn gather(facts: &mut Facts) {
     disks::gather(facts);
     dmi_facts(facts);
     let uptime = read("/proc/uptime");
-    put(facts, "uptime_seconds", uptime.split('.').next().and_then(|s| s.parse::<i64>().ok()).unwrap_or_default());
+    put(
+        facts,
+        "uptime_seconds",
+        uptime.split('.').next().and_then(|s| s.parse::<i64>().ok()).unwrap_or_default(),
+    );
 }
 
-/// Parses `/proc/cpuinfo` into the processor facts. `allowed` is how many processors this process may use.
+/// Parses `/proc/cpuinfo` into the processor facts. `allowed` is how many processors this process
+/// may use.
 fn processors(cpuinfo: &str, allowed: usize) -> Vec<(&'static str, Value)> {
     let mut described = Vec::new();
     let mut sockets = HashSet::new();
     let (mut cores, mut siblings, mut vcpus) = (1, 1, 0);
     let mut flags = Vec::new();
     for entry in cpuinfo.lines() {
-        let Some((key, value)) = entry.split_once(':').map(|(k, v)| (k.trim(), v.trim())) else { continue };
+        let Some((key, value)) = entry.split_once(':').map(|(k, v)| (k.trim(), v.trim())) else {
+            continue;
+        };
         match key {
             "processor" => {
                 vcpus += 1;
@@ -35,7 +42,9 @@ fn processors(cpuinfo: &str, allowed: usize) -> Vec<(&'static str, Value)> {
             "physical id" => {
                 sockets.insert(value.to_string());
             }
-            "flags" | "Features" if flags.is_empty() => flags = value.split_whitespace().map(Value::str).collect(),
+            "flags" | "Features" if flags.is_empty() => {
+                flags = value.split_whitespace().map(Value::str).collect()
+            }
             "cpu cores" => cores = value.parse().unwrap_or(1),
             "siblings" => siblings = value.parse().unwrap_or(1),
             _ => {}
@@ -61,19 +70,27 @@ fn memory(facts: &mut Facts, meminfo: &str) {
         .filter_map(|(k, v)| Some((k, v.split_whitespace().next()?.parse().ok()?)))
         .collect();
     let mib = |name: &str| kib.get(name).copied().unwrap_or(0) / 1024;
-    for (name, key) in [("memtotal_mb", "MemTotal"), ("memfree_mb", "MemFree"), ("swaptotal_mb", "SwapTotal"), ("swapfree_mb", "SwapFree")]
-    {
+    for (name, key) in [
+        ("memtotal_mb", "MemTotal"),
+        ("memfree_mb", "MemFree"),
+        ("swaptotal_mb", "SwapTotal"),
+        ("swapfree_mb", "SwapFree"),
+    ] {
         put(facts, name, mib(key));
     }
     let free_without_caches = mib("MemFree") + mib("Cached") + mib("Buffers");
-    let numbers = |pairs: &[(&str, i64)]| Value::map(pairs.iter().map(|(k, v)| (*k, Value::Int(*v))));
+    let numbers =
+        |pairs: &[(&str, i64)]| Value::map(pairs.iter().map(|(k, v)| (*k, Value::Int(*v))));
     let (total, free) = (mib("MemTotal"), mib("MemFree"));
     put(
         facts,
         "memory_mb",
         Value::map([
             ("real", numbers(&[("total", total), ("used", total - free), ("free", free)])),
-            ("nocache", numbers(&[("free", free_without_caches), ("used", total - free_without_caches)])),
+            (
+                "nocache",
+                numbers(&[("free", free_without_caches), ("used", total - free_without_caches)]),
+            ),
             (
                 "swap",
                 numbers(&[
@@ -114,7 +131,8 @@ fn dmi_facts(facts: &mut Facts) {
     put(facts, "form_factor", dmi.line("chassis_type").map_or("NA", |number| form_factor(&number)));
 }
 
-/// Returns the name of a chassis type, by its number in SMBIOS (DMTF DSP0134, "System Enclosure or Chassis Types").
+/// Returns the name of a chassis type, by its number in SMBIOS (DMTF DSP0134, "System Enclosure or
+/// Chassis Types").
 fn form_factor(number: &str) -> &'static str {
     const NAMES: &str = "Unknown,Other,Unknown,Desktop,Low Profile Desktop,Pizza Box,Mini Tower,Tower,Portable,Laptop,Notebook,Hand Held,\
         Docking Station,All In One,Sub Notebook,Space-saving,Lunch Box,Main Server Chassis,Expansion Chassis,Sub Chassis,\
@@ -129,16 +147,24 @@ mod tests {
 
     #[test]
     fn chassis_types_have_names() {
-        assert_eq!(["1", "3", "23", "36", "99"].map(form_factor), ["Other", "Desktop", "Rack Mount Chassis", "Stick PC", "Unknown"]);
+        assert_eq!(
+            ["1", "3", "23", "36", "99"].map(form_factor),
+            ["Other", "Desktop", "Rack Mount Chassis", "Stick PC", "Unknown"]
+        );
     }
 
     #[test]
     fn processor_facts() {
         let info = "processor\t: 0\nvendor_id\t: GenuineIntel\nmodel name\t: X\nphysical id\t: 0\nsiblings\t: 4\ncpu cores\t: 2\nflags\t\t: fpu vme\n\nprocessor\t: 1\nvendor_id\t: GenuineIntel\nmodel name\t: X\nphysical id\t: 0\nsiblings\t: 4\ncpu cores\t: 2\n";
-        let found: HashMap<_, _> = processors(info, 2).into_iter().map(|(k, v)| (k, v.to_string())).collect();
+        let found: HashMap<_, _> =
+            processors(info, 2).into_iter().map(|(k, v)| (k, v.to_string())).collect();
         assert_eq!(found["processor"], "['0', 'GenuineIntel', 'X', '1', 'GenuineIntel', 'X']");
         assert_eq!(
-            (found["processor_count"].as_str(), found["processor_cores"].as_str(), found["processor_vcpus"].as_str()),
+            (
+                found["processor_count"].as_str(),
+                found["processor_cores"].as_str(),
+                found["processor_vcpus"].as_str()
+            ),
             ("1", "2", "4")
         );
         assert_eq!(found["flags"], "['fpu', 'vme']");
@@ -147,8 +173,14 @@ mod tests {
     #[test]
     fn memory_facts() {
         let mut facts = Facts::default();
-        memory(&mut facts, "MemTotal:       4096 kB\nMemFree:        1024 kB\nBuffers: 1024 kB\nCached: 1024 kB\nSwapTotal: 0 kB\n");
+        memory(
+            &mut facts,
+            "MemTotal:       4096 kB\nMemFree:        1024 kB\nBuffers: 1024 kB\nCached: 1024 kB\nSwapTotal: 0 kB\n",
+        );
         assert_eq!(facts.get("memtotal_mb"), Some(&Value::Int(4)));
-        assert_eq!(facts.get("memory_mb").map(|m| m.get("nocache").map(Value::to_string)), Some(Some("{'free': 3, 'used': 1}".into())));
+        assert_eq!(
+            facts.get("memory_mb").map(|m| m.get("nocache").map(Value::to_string)),
+            Some(Some("{'free': 3, 'used': 1}".into()))
+        );
     }
 }

@@ -11,16 +11,23 @@ impl Host {
         let mut found = Map::default();
         // A directory that is missing or unreadable has no facts.
         let names = self.files().names(folder).ok().flatten().unwrap_or_default();
-        for file in names.iter().map(|name| folder.join(name)).filter(|f| f.extension().is_some_and(|e| e == "fact")) {
+        for file in names
+            .iter()
+            .map(|name| folder.join(name))
+            .filter(|f| f.extension().is_some_and(|e| e == "fact"))
+        {
             let name = file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-            let value = self.planned_fact(&file).unwrap_or_else(|| self.local_fact(&file)).unwrap_or_else(Value::from);
+            let value = self
+                .planned_fact(&file)
+                .unwrap_or_else(|| self.local_fact(&file))
+                .unwrap_or_else(Value::from);
             found.insert(Value::str(name), value);
         }
         Ok(found)
     }
 
-    /// Returns a fact file's value after the planned changes, or `None` if no earlier task changes anything. A script's output is
-    /// unknown, because it may depend on any of them.
+    /// Returns a fact file's value after the planned changes, or `None` if no earlier task changes
+    /// anything. A script's output is unknown, because it may depend on any of them.
     fn planned_fact(&mut self, file: &Path) -> Option<Result<Value, String>> {
         if self.is_live() || self.overlay().is_pristine() {
             return None;
@@ -36,13 +43,18 @@ impl Host {
     fn local_fact(&mut self, file: &Path) -> Result<Value, String> {
         use std::os::unix::fs::PermissionsExt;
         let shown = file.display();
-        let metadata = std::fs::metadata(file).map_err(|e| format!("Could not stat fact ({shown}): {}", python_os_error(&e, file)))?;
+        let metadata = std::fs::metadata(file)
+            .map_err(|e| format!("Could not stat fact ({shown}): {}", python_os_error(&e, file)))?;
         let text = match metadata.permissions().mode() & 0o111 {
             0 => super::read(file),
             _ => match self.query(&Command::new([file.to_string_lossy()])) {
                 Ok(output) if output.success() => output.text(),
                 Ok(output) => {
-                    return Err(format!("Failure executing fact script ({shown}), rc: {}, err: {}", output.code, output.errors()));
+                    return Err(format!(
+                        "Failure executing fact script ({shown}), rc: {}, err: {}",
+                        output.code,
+                        output.errors()
+                    ));
                 }
                 Err(_) => return Err(format!("Could not execute fact script ({shown})")),
             },
@@ -57,8 +69,12 @@ fn parse_fact(text: &str, file: &Path) -> Result<Value, String> {
     if let Ok(json) = serde_json::from_str::<serde_json::Value>(text) {
         return Ok(Value::from_json(&json));
     }
-    let sections = Ini::read(text).ok_or_else(|| format!("error loading facts as JSON or ini - please check content: {shown}"))?;
-    sections.facts().map_err(|why| format!("error loading facts as ini - please check content: {shown} ({why})"))
+    let sections = Ini::read(text).ok_or_else(|| {
+        format!("error loading facts as JSON or ini - please check content: {shown}")
+    })?;
+    sections.facts().map_err(|why| {
+        format!("error loading facts as ini - please check content: {shown} ({why})")
+    })
 }
 
 /// Formats an OS error as Python does.
@@ -73,17 +89,24 @@ fn python_os_error(error: &std::io::Error, file: &Path) -> String {
 struct Ini(Vec<(String, Vec<(String, String)>)>);
 
 impl Ini {
-    /// Parses INI text. Returns `None` if a line is neither a section, an entry within one, nor the continuation of an entry.
+    /// Parses INI text. Returns `None` if a line is neither a section, an entry within one, nor the
+    /// continuation of an entry.
     fn read(text: &str) -> Option<Ini> {
-        let mut sections: Vec<(String, Vec<(String, String)>)> = vec![("DEFAULT".into(), Vec::new())];
+        let mut sections: Vec<(String, Vec<(String, String)>)> =
+            vec![("DEFAULT".into(), Vec::new())];
         let mut current = None;
-        for line in text.lines().filter(|l| !l.trim().is_empty() && !l.trim_start().starts_with(['#', ';'])) {
+        for line in
+            text.lines().filter(|l| !l.trim().is_empty() && !l.trim_start().starts_with(['#', ';']))
+        {
             let indented = line.starts_with([' ', '\t']);
-            let entries: Option<&mut Vec<(String, String)>> = current.and_then(|at: usize| sections.get_mut(at)).map(|(_, e)| e);
+            let entries: Option<&mut Vec<(String, String)>> =
+                current.and_then(|at: usize| sections.get_mut(at)).map(|(_, e)| e);
             if let Some((_, value)) = entries.and_then(|e| e.last_mut()).filter(|_| indented) {
                 value.push('\n');
                 value.push_str(line.trim());
-            } else if let Some(name) = line.trim().strip_prefix('[').and_then(|l| l.split_once(']')).map(|(name, _)| name) {
+            } else if let Some(name) =
+                line.trim().strip_prefix('[').and_then(|l| l.split_once(']')).map(|(name, _)| name)
+            {
                 let known = sections.iter().position(|(n, _)| n == name);
                 current = Some(known.unwrap_or(sections.len()));
                 if known.is_none() {
@@ -116,8 +139,13 @@ impl Ini {
     }
 }
 
-/// Expands `%(name)s` and `%%` in an INI value as Python's `configparser` does, at most ten levels deep.
-fn interpolate(value: &str, all: &indexmap::IndexMap<String, String>, depth: usize) -> Result<String, String> {
+/// Expands `%(name)s` and `%%` in an INI value as Python's `configparser` does, at most ten levels
+/// deep.
+fn interpolate(
+    value: &str,
+    all: &indexmap::IndexMap<String, String>,
+    depth: usize,
+) -> Result<String, String> {
     let (mut out, mut rest) = (String::new(), value);
     while let Some((head, tail)) = rest.split_once('%') {
         out.push_str(head);
@@ -148,13 +176,23 @@ mod tests {
     #[test]
     fn ini_as_python_reads_it() {
         let facts = |text: &str| Ini::read(text).map(|ini| ini.facts().map(|v| v.to_string()));
-        let good = |text: &str, wanted: &str| assert_eq!(facts(text), Some(Ok(wanted.to_owned())), "{text}");
+        let good = |text: &str, wanted: &str| {
+            assert_eq!(facts(text), Some(Ok(wanted.to_owned())), "{text}")
+        };
         good("# x\n[General]\nAbc = 1\nb: c d\n", "{'General': {'abc': '1', 'b': 'c d'}}");
-        good("[DEFAULT]\nq=1\n[s]\nK : v\n  cont\nE=\n; c\n", "{'s': {'q': '1', 'k': 'v\\ncont', 'e': ''}}");
+        good(
+            "[DEFAULT]\nq=1\n[s]\nK : v\n  cont\nE=\n; c\n",
+            "{'s': {'q': '1', 'k': 'v\\ncont', 'e': ''}}",
+        );
         good("[a]\nx=1\ny=%(x)s 5%%\n", "{'a': {'x': '1', 'y': '1 5%'}}");
         good("", "{}");
         assert_eq!(facts("nonsense"), None);
         assert_eq!(facts("x = 1\n"), None);
-        assert!(facts("[bad fact]\nvalue = this is a % bad % fact\n").unwrap().unwrap_err().contains("found: '% bad % fact'"));
+        assert!(
+            facts("[bad fact]\nvalue = this is a % bad % fact\n")
+                .unwrap()
+                .unwrap_err()
+                .contains("found: '% bad % fact'")
+        );
     }
 }

@@ -14,10 +14,21 @@ impl Host {
             let mut words = vec![tool];
             words.extend(REPORT_OPTIONS);
             words.extend(["-o", columns]);
-            let output = host.query(&Command::new(words)).ok().filter(super::super::Output::success)?;
-            Some(output.text().lines().map(|l| l.trim().split(',').map(str::to_owned).collect()).collect())
+            let output =
+                host.query(&Command::new(words)).ok().filter(super::super::Output::success)?;
+            Some(
+                output
+                    .text()
+                    .lines()
+                    .map(|l| l.trim().split(',').map(str::to_owned).collect())
+                    .collect(),
+            )
         };
-        let found = if may_ask { table(self, "vgs", "vg_name,pv_count,lv_count,vg_size,vg_free") } else { None };
+        let found = if may_ask {
+            table(self, "vgs", "vg_name,pv_count,lv_count,vg_size,vg_free")
+        } else {
+            None
+        };
         let Some(groups) = found else { return put(facts, "lvm", "N/A") };
         let volumes = table(self, "lvs", "lv_name,vg_name,lv_size").unwrap_or_default();
         let disks = table(self, "pvs", "pv_name,vg_name,pv_size,pv_free").unwrap_or_default();
@@ -30,7 +41,9 @@ fn lvm_fact(groups: &[Vec<String>], volumes: &[Vec<String>], disks: &[Vec<String
     let table = |rows: &[Vec<String>], names: &[(&str, usize)]| -> Value {
         let row = |row: &Vec<String>| {
             let key = row.first()?;
-            let cells = names.iter().map(|(name, at)| (*name, Value::str(row.get(*at).map_or("", String::as_str))));
+            let cells = names
+                .iter()
+                .map(|(name, at)| (*name, Value::str(row.get(*at).map_or("", String::as_str))));
             Some((Value::str(key), Value::map(cells)))
         };
         rows.iter().filter_map(row).collect::<Map>().into()
@@ -48,8 +61,16 @@ mod tests {
 
     #[test]
     fn tables() {
-        let rows = |text: &str| text.lines().map(|l| l.split(',').map(str::to_owned).collect()).collect::<Vec<Vec<String>>>();
-        let lvm = lvm_fact(&rows("g,1,2,9.00,1.00"), &rows("root,g,4.00"), &rows("/dev/sda1,g,9.00,1.00"));
+        let rows = |text: &str| {
+            text.lines()
+                .map(|l| l.split(',').map(str::to_owned).collect())
+                .collect::<Vec<Vec<String>>>()
+        };
+        let lvm = lvm_fact(
+            &rows("g,1,2,9.00,1.00"),
+            &rows("root,g,4.00"),
+            &rows("/dev/sda1,g,9.00,1.00"),
+        );
         assert_eq!(
             lvm.to_string(),
             "{'lvs': {'root': {'vg': 'g', 'size_g': '4.00'}}, 'pvs': {'/dev/sda1': {'vg': 'g', 'size_g': '9.00', 'free_g': '1.00'}}, \

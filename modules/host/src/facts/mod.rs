@@ -44,13 +44,15 @@ impl Subset {
     pub fn chosen(names: &[String]) -> Result<Vec<Subset>, String> {
         let (mut wanted, mut refused, mut explicit) = (Vec::new(), Vec::new(), Vec::new());
         for name in names {
-            let (without, name) = name.strip_prefix('!').map_or((false, name.as_str()), |n| (true, n));
+            let (without, name) =
+                name.strip_prefix('!').map_or((false, name.as_str()), |n| (true, n));
             let subsets: &[Subset] = match name {
                 // `!all` keeps `min`; only `!min` excludes it.
                 "all" if without => &ALL[1..],
                 "all" => &ALL,
                 _ => {
-                    let subset = Subset::named(name).ok_or_else(|| format!("there are no facts called `{name}`"))?;
+                    let subset = Subset::named(name)
+                        .ok_or_else(|| format!("there are no facts called `{name}`"))?;
                     // Excluding one fact does not exclude the rest of its subset.
                     if without && !GROUPS.contains(&name) {
                         continue;
@@ -70,7 +72,10 @@ impl Subset {
             wanted.extend(ALL);
         }
         wanted.push(Subset::Min);
-        Ok(ALL.into_iter().filter(|s| wanted.contains(s) && (explicit.contains(s) || !refused.contains(s))).collect())
+        Ok(ALL
+            .into_iter()
+            .filter(|s| wanted.contains(s) && (explicit.contains(s) || !refused.contains(s)))
+            .collect())
     }
 
     /// Returns the parts of the `min` subset that `gather_subset` lists individually alongside
@@ -82,7 +87,8 @@ impl Subset {
         (refused && !parts.is_empty() && !names.iter().any(|name| name == "min")).then_some(parts)
     }
 
-    /// Returns true if a fact of the `min` subset belongs to `part`, or to a part that it depends on.
+    /// Returns true if a fact of the `min` subset belongs to `part`, or to a part that it depends
+    /// on.
     pub fn is_part(fact: &str, part: &str) -> bool {
         choice::needs(part).iter().chain([&part]).any(|part| Subset::is_own(fact, part))
     }
@@ -99,9 +105,18 @@ impl Subset {
             "dmi" => &["bios_", "board_", "chassis_", "form_factor", "product_", "system_vendor"],
             "iscsi" => &["iscsi"],
             "memory" => &["mem", "swap"],
-            "platform" | "machine" | "kernel" | "system" | "architecture" => {
-                &["architecture", "domain", "fqdn", "hostname", "kernel", "machine", "nodename", "python_version", "system", "userspace"]
-            }
+            "platform" | "machine" | "kernel" | "system" | "architecture" => &[
+                "architecture",
+                "domain",
+                "fqdn",
+                "hostname",
+                "kernel",
+                "machine",
+                "nodename",
+                "python_version",
+                "system",
+                "userspace",
+            ],
             "ssh_pub_keys" | "ssh_host_pub_keys" => &["ssh_host_key"],
             "user" => &["user_", "real_", "effective_"],
             part => &[part],
@@ -113,11 +128,15 @@ impl Subset {
     /// Returns the subset that a `gather_subset` name belongs to, or `None` for an unknown name.
     fn named(name: &str) -> Option<Subset> {
         Some(match name {
-            "hardware" | "devices" | "dmi" | "memory" | "mounts" | "processor" | "processor_cores" | "processor_count" => Subset::Hardware,
-            "network" | "interfaces" | "default_ipv4" | "default_ipv6" | "all_ipv4_addresses" | "all_ipv6_addresses" => Subset::Network,
-            "virtual" | "virtualization_type" | "virtualization_role" | "virtualization_tech_guest" | "virtualization_tech_host" => {
-                Subset::Virtual
-            }
+            "hardware" | "devices" | "dmi" | "memory" | "mounts" | "processor"
+            | "processor_cores" | "processor_count" => Subset::Hardware,
+            "network" | "interfaces" | "default_ipv4" | "default_ipv6" | "all_ipv4_addresses"
+            | "all_ipv6_addresses" => Subset::Network,
+            "virtual"
+            | "virtualization_type"
+            | "virtualization_role"
+            | "virtualization_tech_guest"
+            | "virtualization_tech_host" => Subset::Virtual,
             "min"
             | "apparmor"
             | "architecture"
@@ -187,7 +206,10 @@ fn text_of(file: File) -> Option<String> {
     // A bare `File` would first query its size, which is meaningless for the kernel's virtual
     // files.
     file.take(u64::MAX).read_to_end(&mut bytes).ok()?;
-    Some(String::from_utf8(bytes).unwrap_or_else(|invalid| String::from_utf8_lossy(invalid.as_bytes()).into_owned()))
+    Some(
+        String::from_utf8(bytes)
+            .unwrap_or_else(|invalid| String::from_utf8_lossy(invalid.as_bytes()).into_owned()),
+    )
 }
 
 /// Reads a file as text. Returns an empty string if it is unreadable.
@@ -209,7 +231,10 @@ impl Host {
                 Subset::Min => {
                     platform::gather(&mut facts);
                     self.resolved_name(&mut facts);
-                    if facts.get("service_mgr").is_some_and(|manager| manager.as_str() == Some("systemd")) {
+                    if facts
+                        .get("service_mgr")
+                        .is_some_and(|manager| manager.as_str() == Some("systemd"))
+                    {
                         self.systemd_facts(&mut facts);
                     }
                     self.user_facts(&mut facts);
@@ -238,22 +263,30 @@ impl Host {
         let uid = getuid().as_raw();
         let users = super::accounts::parse_passwd(&read("/etc/passwd"));
         let user = users.into_iter().find(|u| u.uid == uid).unwrap_or_default();
-        let id = if user.name.is_empty() { self.variable("USER").unwrap_or_else(|| uid.to_string()) } else { user.name };
+        let id = if user.name.is_empty() {
+            self.variable("USER").unwrap_or_else(|| uid.to_string())
+        } else {
+            user.name
+        };
         put(facts, "user_id", id);
         put(facts, "user_uid", uid);
         put(facts, "user_gid", getgid().as_raw());
-        for (name, value) in [("user_gecos", user.comment), ("user_dir", user.home), ("user_shell", user.shell)] {
+        for (name, value) in
+            [("user_gecos", user.comment), ("user_dir", user.home), ("user_shell", user.shell)]
+        {
             put(facts, name, value);
         }
-        let mut environment: Map =
-            std::env::vars_os().map(|(k, v)| (Value::str(k.to_string_lossy()), Value::str(v.to_string_lossy()))).collect();
+        let mut environment: Map = std::env::vars_os()
+            .map(|(k, v)| (Value::str(k.to_string_lossy()), Value::str(v.to_string_lossy())))
+            .collect();
         environment.extend(self.environment.iter().map(|(k, v)| (Value::str(k), Value::str(v))));
         put(facts, "env", environment);
     }
 
     fn clock_facts(&mut self, facts: &mut Facts) {
         let (east, zone) = self.time_zone();
-        let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
+        let now =
+            std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
         put(facts, "date_time", platform::date_time(now, east, &zone));
     }
 }
@@ -264,13 +297,22 @@ mod tests {
 
     #[test]
     fn subsets() {
-        let chosen = |names: &[&str]| Subset::chosen(&names.iter().map(|n| n.to_string()).collect::<Vec<_>>());
+        let chosen = |names: &[&str]| {
+            Subset::chosen(&names.iter().map(|n| n.to_string()).collect::<Vec<_>>())
+        };
         assert_eq!(chosen(&[]).unwrap(), ALL);
         assert_eq!(chosen(&["all"]).unwrap(), ALL);
         assert_eq!(chosen(&["!all"]).unwrap(), [Subset::Min]);
         assert_eq!(chosen(&["!all", "!min", "network"]).unwrap(), [Subset::Network]);
-        assert_eq!(chosen(&["all", "!hardware"]).unwrap(), [Subset::Min, Subset::Network, Subset::Virtual]);
-        assert_eq!(chosen(&["!hardware"]).unwrap(), [Subset::Min], "who only refuses gets the least, as in Ansible");
+        assert_eq!(
+            chosen(&["all", "!hardware"]).unwrap(),
+            [Subset::Min, Subset::Network, Subset::Virtual]
+        );
+        assert_eq!(
+            chosen(&["!hardware"]).unwrap(),
+            [Subset::Min],
+            "who only refuses gets the least, as in Ansible"
+        );
         assert_eq!(chosen(&["!min"]).unwrap(), []);
         assert_eq!(chosen(&["min"]).unwrap(), [Subset::Min]);
         assert!(chosen(&["netwrk"]).is_err());
@@ -278,9 +320,15 @@ mod tests {
 
     #[test]
     fn single_parts_of_the_least() {
-        let parts = |names: &[&str]| Subset::parts(&names.iter().map(|n| n.to_string()).collect::<Vec<_>>()).map(|parts| parts.join(" "));
+        let parts = |names: &[&str]| {
+            Subset::parts(&names.iter().map(|n| n.to_string()).collect::<Vec<_>>())
+                .map(|parts| parts.join(" "))
+        };
         assert_eq!(parts(&["!all", "!min", "pkg_mgr", "network"]).as_deref(), Some("pkg_mgr"));
-        assert_eq!((parts(&["!all", "pkg_mgr"]), parts(&["!all", "!min", "network"]), parts(&["all"])), (None, None, None));
+        assert_eq!(
+            (parts(&["!all", "pkg_mgr"]), parts(&["!all", "!min", "network"]), parts(&["all"])),
+            (None, None, None)
+        );
         for (fact, part, belongs) in [
             ("pkg_mgr", "pkg_mgr", true),
             ("user_id", "pkg_mgr", false),

@@ -10,9 +10,15 @@ use std::time::Duration;
 pub(super) fn gather() -> Vec<Value> {
     let table = parse_mountinfo(&read("/proc/self/mountinfo"));
     let uuids = uuids();
-    let real = |m: &&Mounted| (m.source.starts_with('/') || m.source.contains(":/")) && m.fstype != "none";
+    let real =
+        |m: &&Mounted| (m.source.starts_with('/') || m.source.contains(":/")) && m.fstype != "none";
     let mut seen = HashSet::new();
-    table.iter().filter(real).filter(|m| seen.insert(m.path.clone())).map(|m| mount_fact(m, &uuids)).collect()
+    table
+        .iter()
+        .filter(real)
+        .filter(|m| seen.insert(m.path.clone()))
+        .map(|m| mount_fact(m, &uuids))
+        .collect()
 }
 
 /// Builds one entry of the `mounts` fact. Sizes are left out for network file systems.
@@ -66,7 +72,10 @@ pub fn uuids() -> HashMap<String, String> {
     entries
         .filter_map(|e| {
             let device = std::fs::canonicalize(e.path()).ok()?;
-            Some((device.to_string_lossy().into_owned(), e.file_name().to_string_lossy().into_owned()))
+            Some((
+                device.to_string_lossy().into_owned(),
+                e.file_name().to_string_lossy().into_owned(),
+            ))
         })
         .collect()
 }

@@ -28,8 +28,12 @@ struct Route {
 
 pub(super) fn gather(facts: &mut Facts) {
     let addresses = addresses().unwrap_or_default();
-    let mut names: Vec<String> =
-        std::fs::read_dir("/sys/class/net").into_iter().flatten().flatten().map(|e| e.file_name().to_string_lossy().into_owned()).collect();
+    let mut names: Vec<String> = std::fs::read_dir("/sys/class/net")
+        .into_iter()
+        .flatten()
+        .flatten()
+        .map(|e| e.file_name().to_string_lossy().into_owned())
+        .collect();
     names.retain(|n| Path::new("/sys/class/net").join(n).is_dir());
     names.sort();
     let routes = [default_v4(&read("/proc/net/route")), default_v6(&read("/proc/net/ipv6_route"))];
@@ -42,7 +46,11 @@ pub(super) fn gather(facts: &mut Facts) {
     };
     put(facts, "all_ipv4_addresses", listed(true));
     put(facts, "all_ipv6_addresses", listed(false));
-    put(facts, "locally_reachable_ips", locally_reachable_ips(&addresses, &read("/proc/net/fib_trie")));
+    put(
+        facts,
+        "locally_reachable_ips",
+        locally_reachable_ips(&addresses, &read("/proc/net/fib_trie")),
+    );
     for name in &names {
         put(facts, &name.replace(['-', '.', ':'], "_"), interface(name, &addresses));
     }
@@ -52,8 +60,12 @@ pub(super) fn gather(facts: &mut Facts) {
 /// Builds the `locally_reachable_ips` fact: the host's own addresses, and the ranges that the
 /// kernel routes locally.
 fn locally_reachable_ips(addresses: &[Address], routes: &str) -> Value {
-    let mut v4: Vec<Ipv4Addr> = addresses.iter().filter_map(|a| if let IpAddr::V4(ip) = a.address { Some(ip) } else { None }).collect();
-    let mut v6: Vec<String> = addresses.iter().filter(|a| a.address.is_ipv6()).map(|a| a.address.to_string()).collect();
+    let mut v4: Vec<Ipv4Addr> = addresses
+        .iter()
+        .filter_map(|a| if let IpAddr::V4(ip) = a.address { Some(ip) } else { None })
+        .collect();
+    let mut v6: Vec<String> =
+        addresses.iter().filter(|a| a.address.is_ipv6()).map(|a| a.address.to_string()).collect();
     let mut all: Vec<String> = Vec::new();
     v4.sort();
     v4.dedup();
@@ -73,7 +85,10 @@ fn local_ranges(routes: &str) -> Vec<String> {
     for line in routes.lines().map(str::trim) {
         if let Some(ip) = line.strip_prefix("|-- ") {
             address = ip;
-        } else if let Some(prefix) = line.strip_prefix('/').filter(|l| l.ends_with("LOCAL")).and_then(|l| l.split(' ').next())
+        } else if let Some(prefix) = line
+            .strip_prefix('/')
+            .filter(|l| l.ends_with("LOCAL"))
+            .and_then(|l| l.split(' ').next())
             && prefix != "32"
         {
             found.push(format!("{address}/{prefix}"));
@@ -115,13 +130,17 @@ fn interface(name: &str, addresses: &[Address]) -> Map {
     if let Ok(card) = std::fs::read_link(folder.join("device")) {
         put(&mut map, "pciid", card.file_name().unwrap_or_default().to_string_lossy().into_owned());
     }
-    let flags = device.line("flags").and_then(|f| u32::from_str_radix(f.trim_start_matches("0x"), 16).ok()).unwrap_or(0);
+    let flags = device
+        .line("flags")
+        .and_then(|f| u32::from_str_radix(f.trim_start_matches("0x"), 16).ok())
+        .unwrap_or(0);
     put(&mut map, "promisc", flags & 0x100 != 0);
     if let Some(speed) = device.number::<i64>("speed") {
         put(&mut map, "speed", speed);
     }
-    if let Some(module) =
-        std::fs::read_link(folder.join("device/driver/module")).ok().and_then(|l| l.file_name().map(|n| n.to_string_lossy().into_owned()))
+    if let Some(module) = std::fs::read_link(folder.join("device/driver/module"))
+        .ok()
+        .and_then(|l| l.file_name().map(|n| n.to_string_lossy().into_owned()))
     {
         put(&mut map, "module", module);
     }
@@ -131,10 +150,15 @@ fn interface(name: &str, addresses: &[Address]) -> Map {
     if let Some((first, rest)) = v4.split_first() {
         put(&mut map, "ipv4", first.clone());
         if !rest.is_empty() {
-            put(&mut map, "ipv4_secondaries", rest.iter().cloned().map(Value::from).collect::<Vec<_>>());
+            put(
+                &mut map,
+                "ipv4_secondaries",
+                rest.iter().cloned().map(Value::from).collect::<Vec<_>>(),
+            );
         }
     }
-    let v6: Vec<Value> = own.iter().filter(|a| a.address.is_ipv6()).map(|a| ipv6(a).into()).collect();
+    let v6: Vec<Value> =
+        own.iter().filter(|a| a.address.is_ipv6()).map(|a| ipv6(a).into()).collect();
     if !v6.is_empty() {
         put(&mut map, "ipv6", v6);
     }
@@ -143,7 +167,8 @@ fn interface(name: &str, addresses: &[Address]) -> Map {
 
 fn ipv4(address: &Address) -> Option<Map> {
     let IpAddr::V4(ip) = address.address else { return None };
-    let mask = Ipv4Addr::from(u32::MAX.checked_shl(32 - u32::from(address.prefix.min(32))).unwrap_or(0));
+    let mask =
+        Ipv4Addr::from(u32::MAX.checked_shl(32 - u32::from(address.prefix.min(32))).unwrap_or(0));
     let mut map = Map::default();
     put(&mut map, "address", ip.to_string());
     put(&mut map, "broadcast", address.broadcast.map_or(String::new(), |b| b.to_string()));
@@ -168,14 +193,17 @@ fn ipv6(address: &Address) -> Map {
     map
 }
 
-/// Builds the `default_ipv4` or `default_ipv6` fact from a default route and its interface's address.
+/// Builds the `default_ipv4` or `default_ipv6` fact from a default route and its interface's
+/// address.
 fn default_fact(route: &Route, addresses: &[Address]) -> Map {
     let device = Device::at(Path::new("/sys/class/net").join(&route.interface));
     let index = device.number("ifindex");
     let mut map = Map::default();
     put(&mut map, "gateway", route.gateway.to_string());
     put(&mut map, "interface", route.interface.as_str());
-    let fits = |a: &&Address| Some(a.index) == index && a.address.is_ipv4() == route.gateway.is_ipv4() && a.scope == 0;
+    let fits = |a: &&Address| {
+        Some(a.index) == index && a.address.is_ipv4() == route.gateway.is_ipv4() && a.scope == 0
+    };
     if let Some(own) = addresses.iter().find(fits) {
         map.extend(ipv4(own).unwrap_or_else(|| ipv6(own)));
     }
@@ -188,7 +216,8 @@ fn default_fact(route: &Route, addresses: &[Address]) -> Map {
     map
 }
 
-/// Returns the IPv4 default route with the lowest metric from the text of /proc/net/route (destination and mask 0, little-endian hex).
+/// Returns the IPv4 default route with the lowest metric from the text of /proc/net/route
+/// (destination and mask 0, little-endian hex).
 fn default_v4(text: &str) -> Option<Route> {
     let route = |l: &str| {
         let f: Vec<&str> = l.split_whitespace().collect();
@@ -196,7 +225,11 @@ fn default_v4(text: &str) -> Option<Route> {
         let up_with_gateway = number(3)? & 3 == 3;
         (up_with_gateway && number(1)? == 0 && number(7)? == 0).then_some(())?;
         let gateway = Ipv4Addr::from(number(2)?.swap_bytes());
-        Some(Route { interface: f[0].to_string(), gateway: gateway.into(), metric: f.get(6)?.parse().ok()? })
+        Some(Route {
+            interface: f[0].to_string(),
+            gateway: gateway.into(),
+            metric: f.get(6)?.parse().ok()?,
+        })
     };
     text.lines().skip(1).filter_map(route).min_by_key(|r| r.metric)
 }
@@ -209,7 +242,11 @@ fn default_v6(text: &str) -> Option<Route> {
         let flags = u32::from_str_radix(f.get(8)?, 16).ok()?;
         (f[1] == "00" && gateway != 0 && flags & 3 == 3).then_some(())?;
         let metric = u32::from_str_radix(f.get(5)?, 16).ok()?;
-        Some(Route { interface: f.get(9)?.to_string(), gateway: Ipv6Addr::from(gateway).into(), metric })
+        Some(Route {
+            interface: f.get(9)?.to_string(),
+            gateway: Ipv6Addr::from(gateway).into(),
+            metric,
+        })
     };
     text.lines().filter_map(route).min_by_key(|r| r.metric)
 }
@@ -295,12 +332,22 @@ mod tests {
         let v4 = default_v4(
             "Iface\tDestination\tGateway\tFlags\tRefCnt\tUse\tMetric\tMask\tMTU\tWindow\tIRTT\nwlan0\t00000000\t0202A8C0\t0003\t0\t0\t600\t00000000\t0\t0\t0\neth0\t00000000\t0101A8C0\t0003\t0\t0\t100\t00000000\t0\t0\t0\neth0\t0001A8C0\t00000000\t0001\t0\t0\t100\t00FFFFFF\t0\t0\t0\n",
         );
-        assert_eq!(v4, Some(Route { interface: "eth0".into(), gateway: Ipv4Addr::new(192, 168, 1, 1).into(), metric: 100 }));
+        assert_eq!(
+            v4,
+            Some(Route {
+                interface: "eth0".into(),
+                gateway: Ipv4Addr::new(192, 168, 1, 1).into(),
+                metric: 100
+            })
+        );
         let zero = "0".repeat(32);
         let v6 = default_v6(&format!(
             "{zero} 00 {zero} 00 fe800000000000000000000000000001 00000400 00000001 00000000 00450003     eth0\n{zero} 00 {zero} 00 {zero} ffffffff 00000001 00000000 00200200       lo\n"
         ));
-        assert_eq!(v6.map(|r| (r.interface, r.gateway.to_string())), Some(("eth0".into(), "fe80::1".into())));
+        assert_eq!(
+            v6.map(|r| (r.interface, r.gateway.to_string())),
+            Some(("eth0".into(), "fe80::1".into()))
+        );
     }
 
     #[test]
@@ -313,14 +360,19 @@ mod tests {
     fn one_address() {
         let mut message = vec![2, 24, 0x80, 0];
         message.extend(5u32.to_ne_bytes());
-        for (kind, data) in [(1u16, &[10, 0, 0, 9][..]), (2, &[10, 0, 0, 9]), (4, &[10, 0, 0, 255]), (3, b"eth0\0")] {
+        for (kind, data) in
+            [(1u16, &[10, 0, 0, 9][..]), (2, &[10, 0, 0, 9]), (4, &[10, 0, 0, 255]), (3, b"eth0\0")]
+        {
             message.extend((4 + data.len() as u16).to_ne_bytes());
             message.extend(kind.to_ne_bytes());
             message.extend(data);
             message.resize(message.len().next_multiple_of(4), 0);
         }
         let address = parse_address(&message).unwrap();
-        assert_eq!((address.index, address.label.as_deref(), address.prefix), (5, Some("eth0"), 24));
+        assert_eq!(
+            (address.index, address.label.as_deref(), address.prefix),
+            (5, Some("eth0"), 24)
+        );
         let map = Value::from(ipv4(&address).unwrap());
         assert_eq!(
             map.to_string(),

@@ -52,7 +52,8 @@ pub(super) fn gather(facts: &mut Facts) {
     }
     put(facts, "selinux", map);
     put(facts, "selinux_python_present", false);
-    let apparmor = if Path::new("/sys/kernel/security/apparmor").exists() { "enabled" } else { "disabled" };
+    let apparmor =
+        if Path::new("/sys/kernel/security/apparmor").exists() { "enabled" } else { "disabled" };
     put(facts, "apparmor", Value::map([("status", Value::str(apparmor))]));
     put(facts, "fibre_channel_wwn", fibre_channel());
     put(facts, "hostnqn", line("/etc/nvme/hostnqn").unwrap_or_default());
@@ -61,7 +62,15 @@ pub(super) fn gather(facts: &mut Facts) {
     let loads = read("/proc/loadavg");
     let loads: Vec<f64> = loads.split_whitespace().filter_map(|w| w.parse().ok()).collect();
     if let [one, five, fifteen, ..] = loads.as_slice() {
-        put(facts, "loadavg", Value::map([("1m", Value::Float(*one)), ("5m", Value::Float(*five)), ("15m", Value::Float(*fifteen))]));
+        put(
+            facts,
+            "loadavg",
+            Value::map([
+                ("1m", Value::Float(*one)),
+                ("5m", Value::Float(*five)),
+                ("15m", Value::Float(*fifteen)),
+            ]),
+        );
     }
 }
 
@@ -75,7 +84,11 @@ fn fibre_channel() -> Vec<String> {
 
 /// Extracts the initiator name from the contents of `/etc/iscsi/initiatorname.iscsi`.
 fn initiator(text: &str) -> String {
-    text.lines().find_map(|l| l.strip_prefix("InitiatorName=")).unwrap_or_default().trim().to_owned()
+    text.lines()
+        .find_map(|l| l.strip_prefix("InitiatorName="))
+        .unwrap_or_default()
+        .trim()
+        .to_owned()
 }
 
 /// Capability names, indexed by number (capabilities(7)).
@@ -126,15 +139,25 @@ const CAPABILITIES: [&str; 41] = [
 /// Adds the capability facts of this process, in the format of capsh(1) as Ansible splits it: `ep`
 /// followed by the missing capabilities, or just `ep` if most are missing.
 fn capabilities(facts: &mut Facts, status: &str) {
-    let Some(mask) = status.lines().find_map(|l| l.strip_prefix("CapEff:")).and_then(|m| u64::from_str_radix(m.trim(), 16).ok()) else {
+    let Some(mask) = status
+        .lines()
+        .find_map(|l| l.strip_prefix("CapEff:"))
+        .and_then(|m| u64::from_str_radix(m.trim(), 16).ok())
+    else {
         return;
     };
-    let missing: Vec<String> =
-        CAPABILITIES.iter().enumerate().filter(|(n, _)| mask & (1 << n) == 0).map(|(_, name)| format!("cap_{name}")).collect();
+    let missing: Vec<String> = CAPABILITIES
+        .iter()
+        .enumerate()
+        .filter(|(n, _)| mask & (1 << n) == 0)
+        .map(|(_, name)| format!("cap_{name}"))
+        .collect();
     let list: Vec<String> = match missing.len() {
         0 => Vec::new(),
         n if n == CAPABILITIES.len() => vec![String::new()],
-        n if n < CAPABILITIES.len() / 2 => format!("ep {}-ep", missing.join(",")).split(',').map(str::to_owned).collect(),
+        n if n < CAPABILITIES.len() / 2 => {
+            format!("ep {}-ep", missing.join(",")).split(',').map(str::to_owned).collect()
+        }
         _ => vec!["ep".to_owned()],
     };
     put(facts, "system_capabilities_enforced", if missing.is_empty() { "False" } else { "True" });
@@ -167,7 +190,8 @@ fn kernel(facts: &mut Facts) {
 /// and a 64-bit agent on it.
 fn userspace_bits() -> &'static str {
     let mut head = [0; 5];
-    let read = std::fs::File::open("/bin/sh").and_then(|mut shell| std::io::Read::read_exact(&mut shell, &mut head));
+    let read = std::fs::File::open("/bin/sh")
+        .and_then(|mut shell| std::io::Read::read_exact(&mut shell, &mut head));
     match (read, &head) {
         (Ok(()), b"\x7fELF\x01") => "32",
         (Ok(()), b"\x7fELF\x02") => "64",
@@ -199,21 +223,27 @@ fn full_name(nodename: &str, hosts: &str) -> String {
     if nodename.contains('.') {
         return nodename.to_string();
     }
-    let full = names_on_hosts_line(nodename, hosts).into_iter().find(|name| name.contains('.') && !name.starts_with("localhost"));
+    let full = names_on_hosts_line(nodename, hosts)
+        .into_iter()
+        .find(|name| name.contains('.') && !name.starts_with("localhost"));
     full.map_or_else(|| nodename.to_string(), str::to_owned)
 }
 
 /// Returns the names on the first line of `/etc/hosts` that contains `name`. A resolver also uses
 /// only the first match.
 fn names_on_hosts_line<'a>(name: &str, hosts: &'a str) -> Vec<&'a str> {
-    let mut entries = hosts.lines().map(|l| l.split('#').next().unwrap_or_default().split_whitespace().skip(1).collect::<Vec<_>>());
+    let mut entries = hosts.lines().map(|l| {
+        l.split('#').next().unwrap_or_default().split_whitespace().skip(1).collect::<Vec<_>>()
+    });
     entries.find(|names| names.contains(&name)).unwrap_or_default()
 }
 
 /// Returns true if `/etc/hosts` contains the name, and the resolver reads that file first and stops
 /// at a match (nsswitch.conf(5)).
 fn ends_at_hosts_file(name: &str, hosts: &str, nsswitch: &str) -> bool {
-    let listed = nsswitch.lines().find_map(|line| line.split('#').next()?.trim_start().strip_prefix("hosts:"));
+    let listed = nsswitch
+        .lines()
+        .find_map(|line| line.split('#').next()?.trim_start().strip_prefix("hosts:"));
     let mut sources = listed.unwrap_or_default().split_whitespace();
     sources.next() == Some("files")
         && !sources.next().is_some_and(|action| action.starts_with('['))
@@ -225,8 +255,12 @@ pub(super) fn parse_os_release(text: &str) -> HashMap<String, String> {
     let entry = |l: &str| {
         let (key, value) = l.trim().split_once('=')?;
         let value = value.trim();
-        let quoted = value.len() >= 2 && value.starts_with(['"', '\'']) && value.ends_with(['"', '\'']);
-        Some((key.to_string(), if quoted { value[1..value.len() - 1].replace('\\', "") } else { value.to_string() }))
+        let quoted =
+            value.len() >= 2 && value.starts_with(['"', '\'']) && value.ends_with(['"', '\'']);
+        Some((
+            key.to_string(),
+            if quoted { value[1..value.len() - 1].replace('\\', "") } else { value.to_string() },
+        ))
     };
     text.lines().filter(|l| !l.starts_with('#')).filter_map(entry).collect()
 }
@@ -267,21 +301,39 @@ const DISTRIBUTIONS: [(&str, &str, &str); 32] = [
     ("flatcar", "Flatcar", "Flatcar"),
 ];
 
-pub(super) fn distribution(release: &HashMap<String, String>, debian_version: Option<&str>) -> Vec<(&'static str, Value)> {
+pub(super) fn distribution(
+    release: &HashMap<String, String>,
+    debian_version: Option<&str>,
+) -> Vec<(&'static str, Value)> {
     let field = |name: &str| release.get(name).map_or("", String::as_str);
     let id = field("ID");
     let known = DISTRIBUTIONS.iter().find(|(i, ..)| i.eq_ignore_ascii_case(id));
     let name = known.map_or_else(|| field("NAME").to_string(), |(_, name, _)| name.to_string());
-    let related = field("ID_LIKE").split_whitespace().find_map(|like| DISTRIBUTIONS.iter().find(|(i, ..)| *i == like));
-    let family = known.or(related).map_or_else(|| name.clone(), |(_, _, family)| family.to_string());
+    let related = field("ID_LIKE")
+        .split_whitespace()
+        .find_map(|like| DISTRIBUTIONS.iter().find(|(i, ..)| *i == like));
+    let family =
+        known.or(related).map_or_else(|| name.clone(), |(_, _, family)| family.to_string());
     // UOS Server is based on RPM, although it has the ID of the Debian-based desktop edition.
-    let family = if field("PLATFORM_ID").starts_with("platform:uel") { "RedHat".to_string() } else { family };
+    let family = if field("PLATFORM_ID").starts_with("platform:uel") {
+        "RedHat".to_string()
+    } else {
+        family
+    };
     // Debian's point release appears only in `/etc/debian_version`.
-    let point = debian_version.filter(|v| id == "debian" && v.starts_with(|c: char| c.is_ascii_digit()));
+    let point =
+        debian_version.filter(|v| id == "debian" && v.starts_with(|c: char| c.is_ascii_digit()));
     let version = point.unwrap_or(field("VERSION_ID")).to_string();
-    let codename = [field("VERSION_CODENAME"), field("UBUNTU_CODENAME"), field("DEBIAN_CODENAME")].into_iter().find(|c| !c.is_empty());
-    let bracketed = || field("VERSION").split_once('(').and_then(|(_, r)| r.split_once(')')).map(|(name, _)| name);
-    let codename = codename.or_else(bracketed).unwrap_or(if family == "RedHat" { "" } else { "NA" }).to_string();
+    let codename = [field("VERSION_CODENAME"), field("UBUNTU_CODENAME"), field("DEBIAN_CODENAME")]
+        .into_iter()
+        .find(|c| !c.is_empty());
+    let bracketed = || {
+        field("VERSION").split_once('(').and_then(|(_, r)| r.split_once(')')).map(|(name, _)| name)
+    };
+    let codename = codename
+        .or_else(bracketed)
+        .unwrap_or(if family == "RedHat" { "" } else { "NA" })
+        .to_string();
     let mut parts = version.split('.');
     let major = parts.next().unwrap_or_default().to_string();
     let mut facts = vec![
@@ -304,14 +356,21 @@ pub(super) fn distribution(release: &HashMap<String, String>, debian_version: Op
 fn lsb(facts: &mut Facts, release: &HashMap<String, String>) {
     let own = parse_os_release(&read("/etc/lsb-release"));
     // As in Ansible, these facts require `lsb_release` or `/etc/lsb-release`.
-    if own.is_empty() && !["/usr/bin/lsb_release", "/bin/lsb_release"].iter().any(|path| std::path::Path::new(path).exists()) {
+    if own.is_empty()
+        && !["/usr/bin/lsb_release", "/bin/lsb_release"]
+            .iter()
+            .any(|path| std::path::Path::new(path).exists())
+    {
         return put(facts, "lsb", Map::default());
     }
     let known = DISTRIBUTIONS.iter().find(|(id, ..)| release.get("ID").is_some_and(|i| i == id));
     let mut map = Map::default();
     let first = |a: &str, b: &str| own.get(a).or_else(|| release.get(b)).cloned();
     for (name, value) in [
-        ("id", own.get("DISTRIB_ID").cloned().or_else(|| known.map(|(_, name, _)| name.to_string()))),
+        (
+            "id",
+            own.get("DISTRIB_ID").cloned().or_else(|| known.map(|(_, name, _)| name.to_string())),
+        ),
         ("release", first("DISTRIB_RELEASE", "VERSION_ID")),
         ("codename", first("DISTRIB_CODENAME", "VERSION_CODENAME")),
         ("description", first("DISTRIB_DESCRIPTION", "PRETTY_NAME")),
@@ -330,14 +389,28 @@ impl Host {
     /// Sets the `fqdn` and `domain` facts from the host's resolver (`getent hosts`, which includes
     /// DNS), if the current `fqdn` has no dot and the resolver would look beyond `/etc/hosts`.
     pub(super) fn resolved_name(&mut self, facts: &mut Facts) {
-        let Some(name) = facts.get("fqdn").and_then(Value::as_str).filter(|name| !name.is_empty() && !name.contains('.')) else { return };
+        let Some(name) = facts
+            .get("fqdn")
+            .and_then(Value::as_str)
+            .filter(|name| !name.is_empty() && !name.contains('.'))
+        else {
+            return;
+        };
         if ends_at_hosts_file(name, &read("/etc/hosts"), &read("/etc/nsswitch.conf")) {
             return;
         }
-        let output = self.query(&Command { timeout: Some(RESOLVER_TIMEOUT), ..Command::new(["getent", "hosts", name]) });
-        let text = output.ok().filter(crate::Output::success).map(|output| output.text()).unwrap_or_default();
+        let output = self.query(&Command {
+            timeout: Some(RESOLVER_TIMEOUT),
+            ..Command::new(["getent", "hosts", name])
+        });
+        let text = output
+            .ok()
+            .filter(crate::Output::success)
+            .map(|output| output.text())
+            .unwrap_or_default();
         let mut names = text.split_whitespace().skip(1);
-        if let Some(full) = names.find(|name| name.contains('.') && !name.starts_with("localhost")) {
+        if let Some(full) = names.find(|name| name.contains('.') && !name.starts_with("localhost"))
+        {
             put_fqdn(facts, full);
         }
     }
@@ -346,19 +419,34 @@ impl Host {
     pub(super) fn systemd_facts(&mut self, facts: &mut Facts) {
         let told = self.units(Scope::System).ask_manager().ok().flatten();
         let (version, features) = match &told {
-            Some(manager) => (manager.property("Version").to_string(), manager.property("Features").to_string()),
+            Some(manager) => {
+                (manager.property("Version").to_string(), manager.property("Features").to_string())
+            }
             // The first line looks like `systemd 252 (252.39-1)`, and the second lists the
             // features.
             None => {
-                let text = self.query(&Command::new(["systemctl", "--version"])).map(|output| output.text()).unwrap_or_default();
+                let text = self
+                    .query(&Command::new(["systemctl", "--version"]))
+                    .map(|output| output.text())
+                    .unwrap_or_default();
                 let mut lines = text.lines();
-                let version = lines.next().and_then(|line| line.split_whitespace().nth(1)).unwrap_or_default();
+                let version = lines
+                    .next()
+                    .and_then(|line| line.split_whitespace().nth(1))
+                    .unwrap_or_default();
                 (version.to_string(), lines.next().unwrap_or_default().to_string())
             }
         };
-        let number = version.split(|c: char| !c.is_ascii_digit()).next().and_then(|number| number.parse::<i64>().ok());
+        let number = version
+            .split(|c: char| !c.is_ascii_digit())
+            .next()
+            .and_then(|number| number.parse::<i64>().ok());
         if let Some(number) = number {
-            put(facts, "systemd", Value::map([("version", Value::from(number)), ("features", Value::from(features))]));
+            put(
+                facts,
+                "systemd",
+                Value::map([("version", Value::from(number)), ("features", Value::from(features))]),
+            );
         }
     }
 }
@@ -379,9 +467,12 @@ fn services(facts: &mut Facts) {
     put(facts, "service_mgr", manager);
     put(facts, "pkg_mgr", Manager::detect().map_or("unknown", Manager::name));
     let root = |path: &str| {
-        std::fs::metadata(path).ok().map(|m| (std::os::unix::fs::MetadataExt::dev(&m), std::os::unix::fs::MetadataExt::ino(&m)))
+        std::fs::metadata(path).ok().map(|m| {
+            (std::os::unix::fs::MetadataExt::dev(&m), std::os::unix::fs::MetadataExt::ino(&m))
+        })
     };
-    let other = matches!((root("/"), root("/proc/1/root/.")), (Some(own), Some(first)) if own != first);
+    let other =
+        matches!((root("/"), root("/proc/1/root/.")), (Some(own), Some(first)) if own != first);
     put(facts, "is_chroot", other);
 }
 
@@ -412,10 +503,18 @@ fn dns(facts: &mut Facts) {
         match words.next() {
             Some("nameserver") => servers.extend(words.map(str::to_string)),
             Some("domain") => put(&mut dns, "domain", words.next()),
-            Some("search") => put(&mut dns, "search", words.map(str::to_string).collect::<Vec<_>>()),
-            Some("sortlist") => put(&mut dns, "sortlist", words.map(str::to_string).collect::<Vec<_>>()),
+            Some("search") => {
+                put(&mut dns, "search", words.map(str::to_string).collect::<Vec<_>>())
+            }
+            Some("sortlist") => {
+                put(&mut dns, "sortlist", words.map(str::to_string).collect::<Vec<_>>())
+            }
             Some("options") => {
-                let option = |w: &str| w.split_once(':').map_or((w.to_string(), true.into()), |(k, v)| (k.to_string(), Value::str(v)));
+                let option = |w: &str| {
+                    w.split_once(':').map_or((w.to_string(), true.into()), |(k, v)| {
+                        (k.to_string(), Value::str(v))
+                    })
+                };
                 put(&mut dns, "options", Value::map(words.map(option)));
             }
             _ => {}
@@ -432,7 +531,8 @@ fn dns(facts: &mut Facts) {
 fn command_line(text: &str, all: bool) -> Map {
     let mut map = Map::default();
     for word in text.split_whitespace() {
-        let (key, value) = word.split_once('=').map_or((word, Value::Bool(true)), |(k, v)| (k, Value::str(v)));
+        let (key, value) =
+            word.split_once('=').map_or((word, Value::Bool(true)), |(k, v)| (k, Value::str(v)));
         let value = match map.get(key) {
             Some(Value::List(before)) if all => Value::list(before.iter().cloned().chain([value])),
             Some(before) if all => Value::list([before.clone(), value]),
@@ -443,9 +543,11 @@ fn command_line(text: &str, all: bool) -> Map {
     map
 }
 
-/// Builds the `date_time` fact for `now`, the time since 1970, in the zone named `zone`, which is `east` minutes ahead of UTC.
+/// Builds the `date_time` fact for `now`, the time since 1970, in the zone named `zone`, which is
+/// `east` minutes ahead of UTC.
 pub(super) fn date_time(now: Duration, east: i64, zone: &str) -> Map {
-    const DAYS: [&str; 7] = ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"];
+    const DAYS: [&str; 7] =
+        ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"];
     let local = Moment::at(now, east);
     let utc = Moment::at(now, 0);
     let mut map = Map::default();
@@ -469,11 +571,23 @@ pub(super) fn date_time(now: Duration, east: i64, zone: &str) -> Map {
     let utc_stamp = utc.stamp().replace(' ', "T");
     put(&mut map, "iso8601_micro", format!("{utc_stamp}Z"));
     put(&mut map, "iso8601", format!("{}Z", &utc_stamp[..19]));
-    put(&mut map, "iso8601_basic", format!("{}T{}", date.replace('-', ""), time.replace([':', '.'], "")));
-    put(&mut map, "iso8601_basic_short", format!("{}T{}", date.replace('-', ""), time[..8].replace(':', "")));
+    put(
+        &mut map,
+        "iso8601_basic",
+        format!("{}T{}", date.replace('-', ""), time.replace([':', '.'], "")),
+    );
+    put(
+        &mut map,
+        "iso8601_basic_short",
+        format!("{}T{}", date.replace('-', ""), time[..8].replace(':', "")),
+    );
     put(&mut map, "tz", zone);
     put(&mut map, "tz_dst", zone);
-    put(&mut map, "tz_offset", format!("{}{:02}{:02}", if east < 0 { '-' } else { '+' }, east.abs() / 60, east.abs() % 60));
+    put(
+        &mut map,
+        "tz_offset",
+        format!("{}{:02}{:02}", if east < 0 { '-' } else { '+' }, east.abs() / 60, east.abs() % 60),
+    );
     map
 }
 

@@ -20,17 +20,37 @@ const DEFAULT_MAJOR_VERSION: i64 = 3;
 impl Host {
     pub(super) fn python_facts(&mut self, facts: &mut Facts) {
         let usual = ["/usr/bin/python3", "/usr/libexec/platform-python", "/usr/local/bin/python3"];
-        let Some((python, is)) = usual.into_iter().find_map(|path| Some((path, std::fs::metadata(path).ok()?))) else {
+        let Some((python, is)) =
+            usual.into_iter().find_map(|path| Some((path, std::fs::metadata(path).ok()?)))
+        else {
             // Ansible always has Python on the host, so playbooks use this fact unconditionally to
             // choose names such as `python3-docker`.
-            return put(facts, "python", Value::map([("version", Value::map([("major", Value::Int(DEFAULT_MAJOR_VERSION))]))]));
+            return put(
+                facts,
+                "python",
+                Value::map([(
+                    "version",
+                    Value::map([("major", Value::Int(DEFAULT_MAJOR_VERSION))]),
+                )]),
+            );
         };
         // Cache the probe's output: Python is slow to start, and the output changes only when the
         // interpreter does.
-        let known =
-            ProbeCache { file: cache_file(), python: format!("{python} {} {} {}.{}", is.ino(), is.size(), is.ctime(), is.ctime_nsec()) };
+        let known = ProbeCache {
+            file: cache_file(),
+            python: format!(
+                "{python} {} {} {}.{}",
+                is.ino(),
+                is.size(),
+                is.ctime(),
+                is.ctime_nsec()
+            ),
+        };
         let line = known.read().or_else(|| {
-            let output = self.query(&Command::new([python, "-I", "-S", "-c", PROBE_SCRIPT])).ok().filter(super::super::Output::success)?;
+            let output = self
+                .query(&Command::new([python, "-I", "-S", "-c", PROBE_SCRIPT]))
+                .ok()
+                .filter(super::super::Output::success)?;
             let line = output.text().trim().to_string();
             known.keep(&line);
             Some(line)
@@ -58,7 +78,8 @@ struct ProbeCache {
 }
 
 impl ProbeCache {
-    /// Returns the cached output of the Python probe, unless the interpreter has changed or its `_ssl` module is missing.
+    /// Returns the cached output of the Python probe, unless the interpreter has changed or its
+    /// `_ssl` module is missing.
     fn read(&self) -> Option<String> {
         let text = std::fs::read_to_string(self.file.as_ref()?).ok()?;
         let line = text.strip_prefix(&self.python)?.strip_prefix('\n')?.to_string();
@@ -72,7 +93,8 @@ impl ProbeCache {
     fn keep(&self, line: &str) {
         if let Some(file) = &self.file {
             let new = file.with_extension(std::process::id().to_string());
-            let _ = std::fs::write(&new, format!("{}\n{line}", self.python)).and_then(|()| std::fs::rename(&new, file));
+            let _ = std::fs::write(&new, format!("{}\n{line}", self.python))
+                .and_then(|()| std::fs::rename(&new, file));
         }
     }
 }
@@ -80,7 +102,9 @@ impl ProbeCache {
 /// Parses the probe's tab-separated line into the `python_version` and `python` facts.
 fn parse_probe_output(line: &str) -> Option<(String, Value)> {
     let words: Vec<&str> = line.split('\t').collect();
-    let [executable, kind, ssl, major, minor, micro, level, serial] = words[..] else { return None };
+    let [executable, kind, ssl, major, minor, micro, level, serial] = words[..] else {
+        return None;
+    };
     let number = |text: &str| text.parse::<i64>().map(Value::Int).unwrap_or_default();
     let parts = [number(major), number(minor), number(micro), Value::str(level), number(serial)];
     let names = ["major", "minor", "micro", "releaselevel", "serial"];
@@ -100,9 +124,14 @@ mod tests {
 
     #[test]
     fn one_line() {
-        let (version, python) = parse_probe_output("/usr/bin/python3\tcpython\t/lib/_ssl.so\t3\t11\t2\tfinal\t0").unwrap();
+        let (version, python) =
+            parse_probe_output("/usr/bin/python3\tcpython\t/lib/_ssl.so\t3\t11\t2\tfinal\t0")
+                .unwrap();
         assert_eq!(version, "3.11.2");
-        assert_eq!(python.get("version_info").map(Value::to_string), Some("[3, 11, 2, 'final', 0]".into()));
+        assert_eq!(
+            python.get("version_info").map(Value::to_string),
+            Some("[3, 11, 2, 'final', 0]".into())
+        );
         assert_eq!(python.get("version").and_then(|v| v.get("minor")), Some(&Value::Int(11)));
         assert!(parse_probe_output("Python 2").is_none());
     }
@@ -113,7 +142,10 @@ mod tests {
         let ssl = folder.path().join("_ssl.so");
         std::fs::write(&ssl, "").unwrap();
         let line = format!("/usr/bin/python3\tcpython\t{}\t3", ssl.display());
-        let of = |python: &str| ProbeCache { file: Some(folder.path().join("python")), python: python.into() };
+        let of = |python: &str| ProbeCache {
+            file: Some(folder.path().join("python")),
+            python: python.into(),
+        };
         assert_eq!(of("one").read(), None);
         of("one").keep(&line);
         assert_eq!((of("one").read(), of("other").read()), (Some(line), None));

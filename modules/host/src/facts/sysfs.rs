@@ -44,8 +44,14 @@ impl Device {
 
     /// Returns the sorted entry names of a subdirectory, or of this directory for `.`.
     pub(super) fn names_in(&self, folder: &str) -> Vec<String> {
-        let entries = self.open(folder, OFlags::DIRECTORY).and_then(|folder| Dir::new(folder).ok()).into_iter().flatten();
-        let names = entries.map_while(Result::ok).map(|entry| entry.file_name().to_string_lossy().into_owned());
+        let entries = self
+            .open(folder, OFlags::DIRECTORY)
+            .and_then(|folder| Dir::new(folder).ok())
+            .into_iter()
+            .flatten();
+        let names = entries
+            .map_while(Result::ok)
+            .map(|entry| entry.file_name().to_string_lossy().into_owned());
         let mut names: Vec<String> = names.filter(|name| name != "." && name != "..").collect();
         names.sort();
         names
@@ -60,14 +66,27 @@ mod tests {
     fn attributes_are_read_below_a_folder_that_may_be_missing() {
         let folder = tempfile::tempdir().unwrap();
         std::fs::create_dir(folder.path().join("queue")).unwrap();
-        for (name, text) in [("size", &b"42\n"[..]), ("empty", b"\n"), ("queue/model", b" A\xff \n")] {
+        for (name, text) in
+            [("size", &b"42\n"[..]), ("empty", b"\n"), ("queue/model", b" A\xff \n")]
+        {
             std::fs::write(folder.path().join(name), text).unwrap();
         }
         let device = Device::at(folder.path());
-        assert_eq!((device.number("size"), device.line("empty"), device.line("queue"), device.line("none")), (Some(42), None, None, None));
+        assert_eq!(
+            (
+                device.number("size"),
+                device.line("empty"),
+                device.line("queue"),
+                device.line("none")
+            ),
+            (Some(42), None, None, None)
+        );
         assert_eq!(device.below("queue").line("model").as_deref(), Some("A\u{fffd}"));
         assert_eq!(device.names_in("."), ["empty", "queue", "size"]);
         let missing = device.below("size");
-        assert_eq!((missing.exists(), missing.line("size"), missing.names_in(".").len()), (false, None, 0));
+        assert_eq!(
+            (missing.exists(), missing.line("size"), missing.names_in(".").len()),
+            (false, None, 0)
+        );
     }
 }

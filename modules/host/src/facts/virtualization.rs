@@ -15,7 +15,9 @@ pub(super) fn gather(facts: &mut Facts) {
     let modules = read("/proc/modules");
     let holds = |name: &str| modules.lines().any(|l| l.split(' ').next() == Some(name));
     let mut host = if role == "host" { vec![kind] } else { vec![] };
-    for (is, kind) in [(holds("kvm") || Path::new("/dev/kvm").exists(), "kvm"), (holds("vboxdrv"), "virtualbox")] {
+    for (is, kind) in
+        [(holds("kvm") || Path::new("/dev/kvm").exists(), "kvm"), (holds("vboxdrv"), "virtualbox")]
+    {
         if is && !host.contains(&kind) {
             host.push(kind);
         }
@@ -24,11 +26,15 @@ pub(super) fn gather(facts: &mut Facts) {
     put(facts, "virtualization_tech_host", host);
 }
 
-/// Returns the virtualisation type and role, such as `("docker", "guest")`, looking for containers first.
+/// Returns the virtualisation type and role, such as `("docker", "guest")`, looking for containers
+/// first.
 fn detect() -> (&'static str, &'static str) {
     let environment = read("/proc/1/environ");
-    let told =
-        environment.split('\0').find_map(|e| e.strip_prefix("container=")).map(str::to_string).or_else(|| line("/run/systemd/container"));
+    let told = environment
+        .split('\0')
+        .find_map(|e| e.strip_prefix("container="))
+        .map(str::to_string)
+        .or_else(|| line("/run/systemd/container"));
     match told.as_deref() {
         Some("lxc") | Some("lxc-libvirt") => return ("lxc", "guest"),
         Some("podman") => return ("podman", "guest"),
@@ -43,22 +49,49 @@ fn detect() -> (&'static str, &'static str) {
         return ("podman", "guest");
     }
     let dmi = |name: &str| line(format!("/sys/class/dmi/id/{name}")).unwrap_or_default();
-    detect_from_hardware(&dmi("sys_vendor"), &dmi("product_name"), &dmi("bios_vendor"), &read("/proc/cpuinfo"))
+    detect_from_hardware(
+        &dmi("sys_vendor"),
+        &dmi("product_name"),
+        &dmi("bios_vendor"),
+        &read("/proc/cpuinfo"),
+    )
 }
 
 /// Detects the virtualisation type and role from DMI strings and `/proc/cpuinfo`. Both are `NA` if
 /// none is detected.
-fn detect_from_hardware(vendor: &str, product: &str, bios: &str, cpuinfo: &str) -> (&'static str, &'static str) {
+fn detect_from_hardware(
+    vendor: &str,
+    product: &str,
+    bios: &str,
+    cpuinfo: &str,
+) -> (&'static str, &'static str) {
     let guests = [
         (product.contains("VirtualBox"), "virtualbox"),
         (product.contains("VMware") || vendor.contains("VMware"), "VMware"),
         (vendor.contains("Microsoft") && product.contains("Virtual Machine"), "VirtualPC"),
-        (vendor.contains("Xen") || product.contains("HVM domU") || bios == "Xen" || Path::new("/proc/xen").exists(), "xen"),
+        (
+            vendor.contains("Xen")
+                || product.contains("HVM domU")
+                || bios == "Xen"
+                || Path::new("/proc/xen").exists(),
+            "xen",
+        ),
         (product.contains("OpenStack") || vendor.contains("OpenStack"), "openstack"),
         (vendor.contains("Parallels") || product.contains("Parallels"), "parallels"),
         (["KVM", "Bochs", "AHV", "Standard PC"].iter().any(|p| product.contains(p)), "kvm"),
         (
-            ["QEMU", "oVirt", "Amazon EC2", "DigitalOcean", "Hetzner", "Google", "Scaleway", "Nutanix"].iter().any(|v| vendor.contains(v)),
+            [
+                "QEMU",
+                "oVirt",
+                "Amazon EC2",
+                "DigitalOcean",
+                "Hetzner",
+                "Google",
+                "Scaleway",
+                "Nutanix",
+            ]
+            .iter()
+            .any(|v| vendor.contains(v)),
             "kvm",
         ),
         (cpuinfo.contains("QEMU Virtual CPU") || cpuinfo.contains("Common KVM processor"), "kvm"),
@@ -66,7 +99,9 @@ fn detect_from_hardware(vendor: &str, product: &str, bios: &str, cpuinfo: &str) 
     if let Some((_, kind)) = guests.iter().find(|(is, _)| *is) {
         return (kind, "guest");
     }
-    let hypervisor = cpuinfo.lines().any(|l| l.starts_with("flags") && l.split_whitespace().any(|f| f == "hypervisor"));
+    let hypervisor = cpuinfo
+        .lines()
+        .any(|l| l.starts_with("flags") && l.split_whitespace().any(|f| f == "hypervisor"));
     match (hypervisor, Path::new("/dev/kvm").exists()) {
         (true, _) => ("kvm", "guest"),
         (false, true) => ("kvm", "host"),
@@ -80,8 +115,17 @@ mod tests {
 
     #[test]
     fn machines() {
-        assert_eq!(detect_from_hardware("innotek GmbH", "VirtualBox", "", ""), ("virtualbox", "guest"));
-        assert_eq!(detect_from_hardware("QEMU", "Standard PC (Q35 + ICH9, 2009)", "SeaBIOS", ""), ("kvm", "guest"));
-        assert_eq!(detect_from_hardware("", "", "", "flags\t\t: fpu hypervisor lahf\n"), ("kvm", "guest"));
+        assert_eq!(
+            detect_from_hardware("innotek GmbH", "VirtualBox", "", ""),
+            ("virtualbox", "guest")
+        );
+        assert_eq!(
+            detect_from_hardware("QEMU", "Standard PC (Q35 + ICH9, 2009)", "SeaBIOS", ""),
+            ("kvm", "guest")
+        );
+        assert_eq!(
+            detect_from_hardware("", "", "", "flags\t\t: fpu hypervisor lahf\n"),
+            ("kvm", "guest")
+        );
     }
 }

@@ -18,12 +18,17 @@ impl Host {
     /// Converts a backup's path to a return value. It is unknown in a plan, because the name
     /// includes the time and process ID of the apply.
     pub fn copy_name(&self, copy: &Path) -> Value {
-        if self.is_live() { copy.display().to_string().into() } else { Value::unknown("the name of the copy") }
+        if self.is_live() {
+            copy.display().to_string().into()
+        } else {
+            Value::unknown("the name of the copy")
+        }
     }
 
     /// Adds the return value `backup_file` if a backup was made.
     pub fn with_copy(&self, outcome: Outcome, copy: Option<PathBuf>) -> Outcome {
-        copy.into_iter().fold(outcome, |outcome, copy| outcome.with("backup_file", self.copy_name(&copy)))
+        copy.into_iter()
+            .fold(outcome, |outcome, copy| outcome.with("backup_file", self.copy_name(&copy)))
     }
 }
 
@@ -35,24 +40,44 @@ impl Files<'_> {
     /// Fails if `path` is not a file or cannot be copied.
     pub fn backup(&mut self, path: &Path) -> Result<PathBuf, ModuleError> {
         let at = self.resolve(path, true)?;
-        let Some(stat) = self.look_or_unknown(&at)?.filter(|stat| stat.kind == FileKind::File) else {
-            return Err(ModuleError::failed(format!("cannot back up {}: it is not a file", path.display())));
+        let Some(stat) = self.look_or_unknown(&at)?.filter(|stat| stat.kind == FileKind::File)
+        else {
+            return Err(ModuleError::failed(format!(
+                "cannot back up {}: it is not a file",
+                path.display()
+            )));
         };
-        let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
+        let now =
+            SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
         let mut name = at.file_name().unwrap_or_default().to_os_string();
         name.push(format!(".{}.{}~", std::process::id(), backup_timestamp(now)));
         let copy = at.with_file_name(name);
         let content = self.bulk(&at)?.unwrap_or_default();
         let (uid, gid, mode) = (stat.uid, stat.gid, stat.mode);
-        let mut attributes = Attributes { uid, gid, mode, times: (Some(stat.times.0), Some(stat.times.1)), in_place: false, flags: None };
+        let mut attributes = Attributes {
+            uid,
+            gid,
+            mode,
+            times: (Some(stat.times.0), Some(stat.times.1)),
+            in_place: false,
+            flags: None,
+        };
         self.as_made_by_user(&at, &mut attributes, &Desired::default());
         if self.host.live {
             self.host.require_approval()?;
-            system::replace(&copy, &at, &content, &attributes).map_err(|e| failed("back up", path, &e))?;
+            system::replace(&copy, &at, &content, &attributes)
+                .map_err(|e| failed("back up", path, &e))?;
         } else {
             let Attributes { uid, gid, mode, .. } = attributes;
-            let node =
-                Node { kind: NodeKind::File(content), mode, uid, gid, times: (stat.times.0, stat.times.1), flags: None, supposed: None };
+            let node = Node {
+                kind: NodeKind::File(content),
+                mode,
+                uid,
+                gid,
+                times: (stat.times.0, stat.times.1),
+                flags: None,
+                supposed: None,
+            };
             self.host.overlay.put(copy.clone(), node);
         }
         Ok(copy)
@@ -72,7 +97,11 @@ impl Files<'_> {
         let list = system::list_of(&self.resolve(path, true)?);
         // The ACL is a four-byte version followed by eight bytes per entry: tag, permissions and
         // ID.
-        let group = list.get(4..).unwrap_or_default().chunks_exact(8).find(|entry| u16::from_le_bytes([entry[0], entry[1]]) == GROUP);
+        let group = list
+            .get(4..)
+            .unwrap_or_default()
+            .chunks_exact(8)
+            .find(|entry| u16::from_le_bytes([entry[0], entry[1]]) == GROUP);
         Ok(group.map_or(mode, |entry| mode & !0o070 | mode & u32::from(entry[2] & 7) << 3))
     }
 
@@ -83,7 +112,8 @@ impl Files<'_> {
     pub fn place(&mut self, path: &Path, content: &[u8]) -> Result<(), ModuleError> {
         let at = self.resolve(path, true)?;
         let before = self.look(&at)?;
-        let attributes = self.attributes(&at, &Desired::default(), before.as_ref(), FileKind::File)?;
+        let attributes =
+            self.attributes(&at, &Desired::default(), before.as_ref(), FileKind::File)?;
         self.host.require_approval()?;
         system::write(&at, content, &attributes).map_err(|e| failed("write", path, &e))
     }
@@ -97,19 +127,30 @@ impl Files<'_> {
     /// Fails if the validator exits with a non-zero code, or `validate` contains no `%s`.
     pub fn validate(&mut self, content: &[u8], validate: &str) -> Result<(), ModuleError> {
         if !validate.contains("%s") {
-            return Err(Failure::new(format!("`validate` must contain %s, the place of the file to check: {validate}"))
-                .with("msg", format!("validate must contain %s: {validate}"))
-                .into());
+            return Err(Failure::new(format!(
+                "`validate` must contain %s, the place of the file to check: {validate}"
+            ))
+            .with("msg", format!("validate must contain %s: {validate}"))
+            .into());
         }
-        let argv =
-            words(validate).map_err(|why| ModuleError::failed(format!("Invalid command syntax of `validate`: {why}: {validate}")))?;
+        let argv = words(validate).map_err(|why| {
+            ModuleError::failed(format!("Invalid command syntax of `validate`: {why}: {validate}"))
+        })?;
         let folder = PrivateFolder::new()?;
         let file = folder.path().join("validate");
-        let written = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&file).and_then(|mut new| new.write_all(content));
+        let written = OpenOptions::new()
+            .write(true)
+            .create_new(true)
+            .mode(0o600)
+            .open(&file)
+            .and_then(|mut new| new.write_all(content));
         written.map_err(|e| failed("write", &file, &e))?;
         let place = file.display().to_string();
         let command = Command::new(argv.iter().map(|word| word.replace("%s", &place)));
-        let verdict = self.host.query(&command).and_then(|output| output.require(&format!("`{validate}` refuses the new content")));
+        let verdict = self
+            .host
+            .query(&command)
+            .and_then(|output| output.require(&format!("`{validate}` refuses the new content")));
         if !self.host.live && !self.host.overlay.is_pristine() {
             return Ok(());
         }
@@ -123,13 +164,19 @@ fn backup_timestamp(seconds: u64) -> String {
     // Convert days to a civil date, using 400-year eras that start on 1 March 0000.
     let shifted = days + 719_468;
     let (era, day_of_era) = (shifted / 146_097, shifted % 146_097);
-    let year_of_era = (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
+    let year_of_era =
+        (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
     let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
     let shifted_month = (5 * day_of_year + 2) / 153;
     let day = day_of_year - (153 * shifted_month + 2) / 5 + 1;
     let month = if shifted_month < 10 { shifted_month + 3 } else { shifted_month - 9 };
     let year = era * 400 + year_of_era + u64::from(month <= 2);
-    format!("{year:04}-{month:02}-{day:02}@{:02}:{:02}:{:02}", rest / 3600, rest / 60 % 60, rest % 60)
+    format!(
+        "{year:04}-{month:02}-{day:02}@{:02}:{:02}:{:02}",
+        rest / 3600,
+        rest / 60 % 60,
+        rest % 60
+    )
 }
 
 #[cfg(test)]

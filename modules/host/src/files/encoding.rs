@@ -46,11 +46,17 @@ impl Encoding {
 
 /// Converts text between encodings with the host's `iconv`, so that the C library's tables need not
 /// be embedded in this program.
-fn convert_with_iconv(text: &[u8], from: &str, to: &str, host: &mut Host) -> Result<Vec<u8>, Trouble> {
+fn convert_with_iconv(
+    text: &[u8],
+    from: &str,
+    to: &str,
+    host: &mut Host,
+) -> Result<Vec<u8>, Trouble> {
     let mut iconv = |words: &[&str], text: &[u8]| {
         let argv = std::iter::once("iconv").chain(words.iter().copied());
         let environment = vec![("LC_ALL".to_string(), "C".to_string())];
-        host.query(&Command { environment, stdin: Some(text.to_vec()), ..Command::new(argv) }).map_err(|_| Trouble::Helpless)
+        host.query(&Command { environment, stdin: Some(text.to_vec()), ..Command::new(argv) })
+            .map_err(|_| Trouble::Helpless)
     };
     // Process arguments are visible to all users on the host, so pass the value only if it really
     // is an encoding name.
@@ -82,8 +88,14 @@ pub fn misread(path: &std::path::Path, name: &str, why: Trouble) -> protocol::ou
     protocol::outcome::ModuleError::failed(match why {
         Trouble::Unknown => format!("unknown encoding: {name}"),
         Trouble::Unfit => format!("{}: the text does not fit the encoding {name}", path.display()),
-        Trouble::Helpless => format!("{}: the encoding {name} needs the program `iconv`, which does not run", path.display()),
-        Trouble::Long => format!("{}: there is too much text to turn into another encoding than {name}", path.display()),
+        Trouble::Helpless => format!(
+            "{}: the encoding {name} needs the program `iconv`, which does not run",
+            path.display()
+        ),
+        Trouble::Long => format!(
+            "{}: there is too much text to turn into another encoding than {name}",
+            path.display()
+        ),
     })
 }
 
@@ -109,7 +121,9 @@ pub fn encode(text: &str, name: &str, host: &mut Host) -> Result<Vec<u8>, Troubl
     match Encoding::of(name) {
         Encoding::Ascii if !text.is_ascii() => Err(Trouble::Unfit),
         Encoding::Utf8 | Encoding::Ascii => Ok(text.as_bytes().to_vec()),
-        Encoding::Latin1 => text.chars().map(|c| u8::try_from(u32::from(c)).map_err(|_| Trouble::Unfit)).collect(),
+        Encoding::Latin1 => {
+            text.chars().map(|c| u8::try_from(u32::from(c)).map_err(|_| Trouble::Unfit)).collect()
+        }
         Encoding::Other(encoding) => convert_with_iconv(text.as_bytes(), "utf-8", &encoding, host),
     }
 }
@@ -135,7 +149,11 @@ mod tests {
             ("koi8_r", "\u{44f}", b"\xd1"),
             ("utf-16-le", "ab", b"a\0b\0"),
         ] {
-            assert_eq!((decode(bytes, name, host).as_deref(), encode(text, name, host).as_deref()), (Ok(text), Ok(bytes)), "{name}");
+            assert_eq!(
+                (decode(bytes, name, host).as_deref(), encode(text, name, host).as_deref()),
+                (Ok(text), Ok(bytes)),
+                "{name}"
+            );
         }
         assert_eq!(decode(b"\xc4\xe3", "utf-8", host), Err(Trouble::Unfit));
         for name in ["latin-1", "ascii", "cp1252"] {

@@ -72,17 +72,25 @@ impl Files<'_> {
                 New::Nameless(file) => file.settle(at, attributes),
             },
             Act::MakeDirectory => system::make_directory(at, attributes),
-            Act::MakeLink(target) => system::make_link(at, target).and_then(|()| system::set_attributes(at, attributes, true)),
-            Act::MakeHardLink(from) => system::make_hard_link(at, from).and_then(|()| system::set_attributes(at, attributes, false)),
+            Act::MakeLink(target) => system::make_link(at, target)
+                .and_then(|()| system::set_attributes(at, attributes, true)),
+            Act::MakeHardLink(from) => system::make_hard_link(at, from)
+                .and_then(|()| system::set_attributes(at, attributes, false)),
             Act::SetAttributes { is_link } => system::set_attributes(at, attributes, *is_link),
             Act::Remove => remove(at),
         };
         result.map_err(|e| failed(act.doing(), at, &e))
     }
 
-    /// Fetches large content from the controller straight into an unnamed file on the target's disk, which saves a copy. Falls back to
-    /// ordinary content if the file system has no such files or the write is in place.
-    fn fetch_content(&mut self, at: &Path, hash: &str, attributes: &Attributes) -> Result<New, ModuleError> {
+    /// Fetches large content from the controller straight into an unnamed file on the target's
+    /// disk, which saves a copy. Falls back to ordinary content if the file system has no such
+    /// files or the write is in place.
+    fn fetch_content(
+        &mut self,
+        at: &Path,
+        hash: &str,
+        attributes: &Attributes,
+    ) -> Result<New, ModuleError> {
         // An in-place write has to read the content again.
         let Some(mut file) = Nameless::new(at).filter(|_| !attributes.in_place) else {
             return self.host.content(hash).map(New::Bytes);
@@ -91,7 +99,8 @@ impl Files<'_> {
         Ok(New::Nameless(file))
     }
 
-    /// Stores a step's effect in the plan's overlay, after checking that the apply could carry it out.
+    /// Stores a step's effect in the plan's overlay, after checking that the apply could carry it
+    /// out.
     fn apply_to_overlay(&mut self, step: &Step) -> Result<(), ModuleError> {
         let Step { at, act, attributes, .. } = step;
         let before = self.look(at)?;
@@ -107,18 +116,25 @@ impl Files<'_> {
                 return Ok(());
             }
             Act::Write(Written::Here(bytes)) => NodeKind::File(bytes.clone()),
-            Act::Write(Written::Sent { hash, size }) => NodeKind::Sent { hash: hash.clone(), size: *size },
+            Act::Write(Written::Sent { hash, size }) => {
+                NodeKind::Sent { hash: hash.clone(), size: *size }
+            }
             Act::MakeDirectory => NodeKind::Directory,
             Act::MakeLink(target) => NodeKind::Link(target.clone()),
             Act::MakeHardLink(from) => NodeKind::File(self.bulk(from)?.unwrap_or_default()),
             Act::SetAttributes { .. } => kept,
         };
-        let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs_f64();
+        let now = SystemTime::now()
+            .duration_since(SystemTime::UNIX_EPOCH)
+            .unwrap_or_default()
+            .as_secs_f64();
         let replaces_nothing = before.is_none() && !is_there;
         let before = before.filter(|_| is_there);
         let times = before.as_ref().map_or((now, now), |b| (b.times.0, b.times.1));
         let times = (attributes.times.0.unwrap_or(times.0), attributes.times.1.unwrap_or(times.1));
-        let set = |wanted: Flags| wanted.apply(before.as_ref().and_then(|stat| self.flags(at, stat)).unwrap_or_default());
+        let set = |wanted: Flags| {
+            wanted.apply(before.as_ref().and_then(|stat| self.flags(at, stat)).unwrap_or_default())
+        };
         let flags = attributes.flags.map(set).or(flags);
         let Attributes { uid, gid, mode, .. } = *attributes;
         // Symlinks have no permissions of their own.

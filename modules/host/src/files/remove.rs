@@ -26,9 +26,15 @@ impl Files<'_> {
         let message = match (mounts.len(), *first == at) {
             (_, true) => format!("cannot remove {shown}: something is mounted there"),
             (1, _) => format!("cannot remove {shown}: {} is mounted below it", first.display()),
-            (count, _) => format!("cannot remove {shown}: {} and {} more are mounted below it", first.display(), count - 1),
+            (count, _) => format!(
+                "cannot remove {shown}: {} and {} more are mounted below it",
+                first.display(),
+                count - 1
+            ),
         };
-        Err(self.host.unless_prevented(Failure::new(message).hint("unmount it first, with `mount` and `state: unmounted`")))
+        Err(self.host.unless_prevented(
+            Failure::new(message).hint("unmount it first, with `mount` and `state: unmounted`"),
+        ))
     }
 }
 
@@ -53,11 +59,15 @@ pub fn remove(path: &Path) -> io::Result<()> {
 /// Returns the error for a tree that cannot be removed because it contains the immutable or
 /// append-only path `fixed`.
 pub(super) fn refusal(fixed: &Path) -> io::Error {
-    let why = format!("{} is immutable or may only grow (see `lsattr`), so that nothing was removed", fixed.display());
+    let why = format!(
+        "{} is immutable or may only grow (see `lsattr`), so that nothing was removed",
+        fixed.display()
+    );
     io::Error::new(io::ErrorKind::PermissionDenied, why)
 }
 
-/// Returns the first immutable or append-only path in a directory tree, the directory itself included.
+/// Returns the first immutable or append-only path in a directory tree, the directory itself
+/// included.
 pub(super) fn fixed_in(directory: &Path) -> Option<PathBuf> {
     let mut folders = vec![directory.to_path_buf()];
     if is_fixed(directory) {
@@ -82,7 +92,12 @@ fn remove_tree(path: &Path) -> io::Result<()> {
     let (Some(above), Some(name)) = (path.parent(), path.file_name()) else {
         return Err(io::Error::other("it is the whole system"));
     };
-    let above = rustix::fs::openat(CWD, above, OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC, Mode::empty())?;
+    let above = rustix::fs::openat(
+        CWD,
+        above,
+        OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC,
+        Mode::empty(),
+    )?;
     remove_below(above.as_fd(), &CString::new(name.as_bytes())?)
 }
 
@@ -99,11 +114,13 @@ fn remove_below(above: BorrowedFd<'_>, name: &CString) -> io::Result<()> {
     }
     for (name, kind) in entries {
         let is_folder = match kind {
-            FileType::Unknown => match rustix::fs::statat(&folder, &name, AtFlags::SYMLINK_NOFOLLOW) {
-                Ok(stat) => FileType::from_raw_mode(stat.st_mode) == FileType::Directory,
-                Err(Errno::NOENT) => continue,
-                Err(e) => return Err(e.into()),
-            },
+            FileType::Unknown => {
+                match rustix::fs::statat(&folder, &name, AtFlags::SYMLINK_NOFOLLOW) {
+                    Ok(stat) => FileType::from_raw_mode(stat.st_mode) == FileType::Directory,
+                    Err(Errno::NOENT) => continue,
+                    Err(e) => return Err(e.into()),
+                }
+            }
             kind => kind == FileType::Directory,
         };
         let removed = if is_folder {
@@ -130,5 +147,8 @@ fn open_below(above: BorrowedFd<'_>, name: &CString) -> io::Result<OwnedFd> {
 /// Returns the error for a directory that is not removed because it is a mount point.
 fn mount_point_error(name: &CString) -> io::Error {
     let name = Path::new(OsStr::from_bytes(name.as_bytes()));
-    io::Error::new(io::ErrorKind::ResourceBusy, format!("{} is mounted there, and stays", name.display()))
+    io::Error::new(
+        io::ErrorKind::ResourceBusy,
+        format!("{} is mounted there, and stays", name.display()),
+    )
 }

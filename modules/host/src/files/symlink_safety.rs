@@ -28,12 +28,16 @@ impl Files<'_> {
             return Ok(());
         }
         let above = link.parent().map(|above| self.look(above)).transpose()?.flatten();
-        match above.filter(|above| above.mode & STICKY_WORLD_WRITABLE == STICKY_WORLD_WRITABLE && above.uid != uid) {
+        match above.filter(|above| {
+            above.mode & STICKY_WORLD_WRITABLE == STICKY_WORLD_WRITABLE && above.uid != uid
+        }) {
             None => Ok(()),
             Some(_) => {
                 let why = "another user has placed this link in a folder where anybody may";
                 let hint = "is it meant to be there? Name the path that it leads to, or remove it";
-                Err(Failure::new(format!("cannot follow {}: {why}", link.display())).hint(hint).into())
+                Err(Failure::new(format!("cannot follow {}: {why}", link.display()))
+                    .hint(hint)
+                    .into())
             }
         }
     }
@@ -41,7 +45,9 @@ impl Files<'_> {
     /// Returns true if the path itself is a symlink that `require_trusted` rejects.
     pub(super) fn is_mistrusted(&self, path: &Path) -> Result<bool, ModuleError> {
         let at = self.resolve(path, false)?;
-        Ok(self.look(&at)?.is_some_and(|stat| stat.target.is_some() && self.require_trusted(&at, stat.uid).is_err()))
+        Ok(self.look(&at)?.is_some_and(|stat| {
+            stat.target.is_some() && self.require_trusted(&at, stat.uid).is_err()
+        }))
     }
 
     /// Finds a possible symlink attack: the first symlink in `path` that belongs to neither root
@@ -55,7 +61,9 @@ impl Files<'_> {
         for (link, uid) in links.into_iter().filter(|(_, uid)| ![0, me].contains(uid)) {
             let target = self.resolve(&link, true)?;
             // The owner of a directory can already put anything in it.
-            let is_theirs = |at: &Path| Ok::<_, ModuleError>(self.look(at)?.is_some_and(|stat| stat.uid == uid));
+            let is_theirs = |at: &Path| {
+                Ok::<_, ModuleError>(self.look(at)?.is_some_and(|stat| stat.uid == uid))
+            };
             if !is_theirs(&target)? && !target.parent().map_or(Ok(false), is_theirs)? {
                 return Ok(Some(ForeignLink { link, target, uid }));
             }
@@ -76,7 +84,9 @@ impl Files<'_> {
     /// Like `refuse_lure`, but checks a symlink in the last component only if `follow` is true.
     fn refuse_foreign_link(&mut self, path: &Path, follow: bool) -> Result<(), ModuleError> {
         let led = self.host.led.get(path).cloned();
-        let Some(ForeignLink { link, target, uid }) = self.lure(led.as_deref().unwrap_or(path), follow || led.is_some())? else {
+        let Some(ForeignLink { link, target, uid }) =
+            self.lure(led.as_deref().unwrap_or(path), follow || led.is_some())?
+        else {
             return Ok(());
         };
         let user = self.host.names().user_name(uid)?;
@@ -85,12 +95,19 @@ impl Files<'_> {
             link.display(),
             target.display()
         );
-        Err(Failure::new(message).hint("remove the link, or give its owner what it leads to").into())
+        Err(Failure::new(message)
+            .hint("remove the link, or give its owner what it leads to")
+            .into())
     }
 
     /// Guards against another user's symlink in `path` (see `lure`). Fails if the steps create
     /// something or change owner, group or mode, and otherwise warns.
-    pub(super) fn mind_lure(&mut self, path: &Path, follow: bool, steps: &[Step]) -> Result<(), ModuleError> {
+    pub(super) fn mind_lure(
+        &mut self,
+        path: &Path,
+        follow: bool,
+        steps: &[Step],
+    ) -> Result<(), ModuleError> {
         let gives = |step: &Step| {
             let given = |field: &Field| matches!(field.name.as_str(), "owner" | "group" | "mode");
             step.change.action == Action::Create || step.change.fields.iter().any(given)
@@ -104,11 +121,17 @@ impl Files<'_> {
     /// Warns if `path` passes through another user's symlink to something that they do not own.
     fn warn_of_foreign_link(&mut self, path: &Path, follow: bool) -> Result<(), ModuleError> {
         let led = self.host.led.get(path).cloned();
-        let Some(ForeignLink { link, target, uid }) = self.lure(led.as_deref().unwrap_or(path), follow || led.is_some())? else {
+        let Some(ForeignLink { link, target, uid }) =
+            self.lure(led.as_deref().unwrap_or(path), follow || led.is_some())?
+        else {
             return Ok(());
         };
         let user = self.host.names().user_name(uid)?;
-        let text = format!("{} is a link of {user}'s and leads to {}, which is not theirs", link.display(), target.display());
+        let text = format!(
+            "{} is a link of {user}'s and leads to {}, which is not theirs",
+            link.display(),
+            target.display()
+        );
         self.host.warn(format!("{text}: they decide what this task changes"));
         Ok(())
     }

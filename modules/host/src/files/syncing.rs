@@ -34,7 +34,9 @@ pub(super) fn may_wait(path: &Path, written: &fs::Metadata) -> bool {
     new.made += usize::from(is_new);
     let waits = is_new && new.made > MAX_INDIVIDUAL_SYNCS;
     if waits {
-        new.disks.entry(written.dev()).or_insert_with(|| path.parent().unwrap_or(Path::new("/")).to_path_buf());
+        new.disks
+            .entry(written.dev())
+            .or_insert_with(|| path.parent().unwrap_or(Path::new("/")).to_path_buf());
     }
     waits
 }
@@ -57,14 +59,19 @@ static UNSYNCED_DIRECTORIES: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new
 
 /// Schedules a directory for syncing, so that its new entry survives a power failure.
 pub(super) fn sync_later(directory: &Path) {
-    UNSYNCED_DIRECTORIES.lock().unwrap_or_else(PoisonError::into_inner).insert(directory.to_path_buf());
+    UNSYNCED_DIRECTORIES
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner)
+        .insert(directory.to_path_buf());
 }
 
 /// Makes renames durable by syncing each changed directory once, at the end of a run. Until then, a
 /// power failure leaves the old content intact. Errors are ignored, since some file systems cannot
 /// sync directories.
 pub fn sync_directories() {
-    for directory in std::mem::take(&mut *UNSYNCED_DIRECTORIES.lock().unwrap_or_else(PoisonError::into_inner)) {
+    for directory in
+        std::mem::take(&mut *UNSYNCED_DIRECTORIES.lock().unwrap_or_else(PoisonError::into_inner))
+    {
         if let Ok(open) = File::open(directory) {
             let _ = open.sync_all();
         }

@@ -33,14 +33,17 @@ pub(super) struct Attributes {
 
 /// Builds the error for a failed file operation, with the action, the OS error and a hint.
 pub(super) fn failed(doing: &str, path: &Path, error: &io::Error) -> ModuleError {
-    let failure = Failure::new(format!("cannot {doing} {}: {}", super::shown_path(path), words_of(error)));
+    let failure =
+        Failure::new(format!("cannot {doing} {}: {}", super::shown_path(path), words_of(error)));
     let hint = match error.kind() {
         io::ErrorKind::PermissionDenied if error.raw_os_error() == Some(1) => {
             "the system forbids it to this user: does it need `become: true`? Or is the file immutable (see `lsattr`)?"
         }
         io::ErrorKind::PermissionDenied => "this user may not: does it need `become: true`?",
         io::ErrorKind::StorageFull => "the disk is full; what was there before is untouched",
-        io::ErrorKind::QuotaExceeded => "the disk quota is used up; what was there before is untouched",
+        io::ErrorKind::QuotaExceeded => {
+            "the disk quota is used up; what was there before is untouched"
+        }
         io::ErrorKind::ReadOnlyFilesystem => "the file system is mounted read-only",
         io::ErrorKind::ResourceBusy => "something is mounted there or uses it",
         io::ErrorKind::NotADirectory => "a part of the path is a file, not a directory",
@@ -55,7 +58,9 @@ pub(super) fn failed(doing: &str, path: &Path, error: &io::Error) -> ModuleError
 pub(super) fn stat(path: &Path) -> io::Result<Option<Stat>> {
     let meta = match fs::symlink_metadata(path) {
         Ok(meta) => meta,
-        Err(e) if matches!(e.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory) => return Ok(None),
+        Err(e) if matches!(e.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory) => {
+            return Ok(None);
+        }
         Err(e) => return Err(e),
     };
     let of = meta.file_type();
@@ -136,7 +141,9 @@ pub(super) struct Temporary {
 impl Temporary {
     /// Creates a temporary file in `directory`, with a name derived from `name`.
     pub(super) fn beside(directory: &Path, name: &str) -> io::Result<Temporary> {
-        let make = |path: &Path| OpenOptions::new().write(true).read(true).create_new(true).mode(0o600).open(path);
+        let make = |path: &Path| {
+            OpenOptions::new().write(true).read(true).create_new(true).mode(0o600).open(path)
+        };
         let (path, file, moment) = create_unique(directory, name, make)?;
         Ok(Temporary { path, file, kept: false, _moment: moment })
     }
@@ -146,7 +153,9 @@ impl Temporary {
     fn named(mut file: File, directory: &Path, name: &str) -> io::Result<Temporary> {
         use rustix::fs::{AtFlags, CWD, linkat};
         let by_handle = format!("/proc/self/fd/{}", std::os::fd::AsRawFd::as_raw_fd(&file));
-        match create_unique(directory, name, |path| Ok(linkat(CWD, &by_handle, CWD, path, AtFlags::SYMLINK_FOLLOW)?)) {
+        match create_unique(directory, name, |path| {
+            Ok(linkat(CWD, &by_handle, CWD, path, AtFlags::SYMLINK_FOLLOW)?)
+        }) {
             Ok((path, (), moment)) => Ok(Temporary { path, file, kept: false, _moment: moment }),
             // Linking can fail, for example in a chroot without `/proc`.
             Err(_) => {
@@ -178,7 +187,11 @@ impl Drop for Temporary {
 /// Calls `make` with a hidden random path in `directory`, derived from `name`, and retries if that
 /// path exists. Returns the path, the result of `make`, and the record used to clean it up after a
 /// crash.
-fn create_unique<T>(directory: &Path, name: &str, make: impl Fn(&Path) -> io::Result<T>) -> io::Result<(PathBuf, T, Moment)> {
+fn create_unique<T>(
+    directory: &Path,
+    name: &str,
+    make: impl Fn(&Path) -> io::Result<T>,
+) -> io::Result<(PathBuf, T, Moment)> {
     // Leave room for the prefix and suffix within the 255-byte limit on file names.
     let name: String = name.chars().take(50).collect();
     let mut tries = 0;
@@ -213,7 +226,8 @@ pub(super) fn write(path: &Path, content: &[u8], attributes: &Attributes) -> io:
         Err(e) if attributes.in_place && is_replacement_refused(&e) && path.is_file() => {
             // Do not follow a symlink that has replaced the file in the meantime.
             let no_link = rustix::fs::OFlags::NOFOLLOW.bits() as i32;
-            let mut file = OpenOptions::new().write(true).truncate(true).custom_flags(no_link).open(path)?;
+            let mut file =
+                OpenOptions::new().write(true).truncate(true).custom_flags(no_link).open(path)?;
             file.write_all(content)?;
             file.sync_all()?;
             // A user may be able to write a file without owning it. Its attributes are then left
@@ -235,7 +249,12 @@ fn is_replacement_refused(error: &io::Error) -> bool {
 }
 
 /// Atomically writes a file at `path`, with the ACL of the file `like`.
-pub(super) fn replace(path: &Path, like: &Path, content: &[u8], attributes: &Attributes) -> io::Result<()> {
+pub(super) fn replace(
+    path: &Path,
+    like: &Path,
+    content: &[u8],
+    attributes: &Attributes,
+) -> io::Result<()> {
     let (directory, name) = split_path(path);
     let mut temporary = Temporary::beside(directory, &name)?;
     temporary.file.write_all(content)?;
@@ -285,12 +304,20 @@ impl Write for Nameless {
 
 /// Splits a path into its parent directory and file name.
 fn split_path(path: &Path) -> (&Path, String) {
-    (path.parent().unwrap_or(Path::new("/")), path.file_name().map(|n| n.to_string_lossy().into_owned()).unwrap_or_default())
+    (
+        path.parent().unwrap_or(Path::new("/")),
+        path.file_name().map(|n| n.to_string_lossy().into_owned()).unwrap_or_default(),
+    )
 }
 
 /// Gives a written temporary file its owner, mode, times and the ACL of `like`, syncs it unless
 /// that can be deferred, renames it to `path`, and sets its `chattr` attributes.
-fn settle(temporary: Temporary, path: &Path, like: &Path, attributes: &Attributes) -> io::Result<()> {
+fn settle(
+    temporary: Temporary,
+    path: &Path,
+    like: &Path,
+    attributes: &Attributes,
+) -> io::Result<()> {
     let made = temporary.file.metadata()?;
     if (made.uid(), made.gid()) != (attributes.uid, attributes.gid) {
         std::os::unix::fs::fchown(&temporary.file, Some(attributes.uid), Some(attributes.gid))?;
@@ -311,7 +338,9 @@ fn settle(temporary: Temporary, path: &Path, like: &Path, attributes: &Attribute
 fn refuse_device(path: &Path) -> io::Result<()> {
     let is_device = |kind: fs::FileType| kind.is_char_device() || kind.is_block_device();
     match fs::symlink_metadata(path) {
-        Ok(metadata) if is_device(metadata.file_type()) => Err(io::Error::other("it is a device, which no file may replace")),
+        Ok(metadata) if is_device(metadata.file_type()) => {
+            Err(io::Error::other("it is a device, which no file may replace"))
+        }
         _ => Ok(()),
     }
 }
@@ -348,10 +377,13 @@ fn copy_acl(path: &Path, file: &File) {
 /// change.
 fn ensure_newer(file: &File, made: &fs::Metadata, path: &Path) -> io::Result<()> {
     let last = |of: &fs::Metadata| Ok::<_, io::Error>((of.accessed()?, of.modified()?));
-    let (now, before) = (SystemTime::now(), fs::symlink_metadata(path).and_then(|before| last(&before)));
+    let (now, before) =
+        (SystemTime::now(), fs::symlink_metadata(path).and_then(|before| last(&before)));
     let (accessed, modified) = last(made)?;
     match before {
-        Ok(before) if (accessed <= before.0 || modified <= before.1) && before.0.max(before.1) < now => {
+        Ok(before)
+            if (accessed <= before.0 || modified <= before.1) && before.0.max(before.1) < now =>
+        {
             file.set_times(fs::FileTimes::new().set_accessed(now).set_modified(now))
         }
         _ => Ok(()),
@@ -376,7 +408,11 @@ fn set_times(file: &File, (accessed, modified): (Option<f64>, Option<f64>)) -> i
 /// out of range.
 fn moment(seconds: f64) -> SystemTime {
     let distance = Duration::try_from_secs_f64(seconds.abs()).unwrap_or_default();
-    let at = if seconds < 0.0 { SystemTime::UNIX_EPOCH.checked_sub(distance) } else { SystemTime::UNIX_EPOCH.checked_add(distance) };
+    let at = if seconds < 0.0 {
+        SystemTime::UNIX_EPOCH.checked_sub(distance)
+    } else {
+        SystemTime::UNIX_EPOCH.checked_add(distance)
+    };
     at.unwrap_or(SystemTime::UNIX_EPOCH)
 }
 
@@ -387,7 +423,9 @@ pub(super) fn make_directory(path: &Path, attributes: &Attributes) -> io::Result
     match fs::DirBuilder::new().mode(0o700).create(path) {
         // Several inventory hosts may be this same machine, and create the same parent
         // concurrently.
-        Err(error) if error.kind() == io::ErrorKind::AlreadyExists && fs::symlink_metadata(path).is_ok_and(|meta| meta.is_dir()) => {}
+        Err(error)
+            if error.kind() == io::ErrorKind::AlreadyExists
+                && fs::symlink_metadata(path).is_ok_and(|meta| meta.is_dir()) => {}
         other => other?,
     }
     set_attributes(path, attributes, false)
@@ -427,13 +465,18 @@ fn put_link(path: &Path, make: impl Fn(&Path) -> io::Result<()>) -> io::Result<(
 
 /// Returns true if `time`, in seconds since 1970, is within two seconds of the present.
 fn is_now(time: Option<f64>) -> bool {
-    let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs_f64();
+    let now =
+        SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs_f64();
     time.is_some_and(|time| (time - now).abs() < 2.0)
 }
 
 /// Sets the owner, group, mode, times and attributes of an existing path. A symlink's mode cannot
 /// be set.
-pub(super) fn set_attributes(path: &Path, attributes: &Attributes, is_link: bool) -> io::Result<()> {
+pub(super) fn set_attributes(
+    path: &Path,
+    attributes: &Attributes,
+    is_link: bool,
+) -> io::Result<()> {
     let now = fs::symlink_metadata(path)?;
     if (now.uid(), now.gid()) != (attributes.uid, attributes.gid) {
         std::os::unix::fs::lchown(path, Some(attributes.uid), Some(attributes.gid))?;
@@ -445,11 +488,24 @@ pub(super) fn set_attributes(path: &Path, attributes: &Attributes, is_link: bool
     let (accessed, modified) = attributes.times;
     if accessed.is_some() || modified.is_some() {
         let spec = |at: Option<f64>| match at {
-            Some(seconds) => rustix::fs::Timespec { tv_sec: seconds.floor() as i64, tv_nsec: ((seconds - seconds.floor()) * 1e9) as _ },
+            Some(seconds) => rustix::fs::Timespec {
+                tv_sec: seconds.floor() as i64,
+                tv_nsec: ((seconds - seconds.floor()) * 1e9) as _,
+            },
             None => rustix::fs::Timespec { tv_sec: 0, tv_nsec: rustix::fs::UTIME_OMIT as _ },
         };
-        let times = rustix::fs::Timestamps { last_access: spec(accessed), last_modification: spec(modified) };
-        let set = |times| rustix::fs::utimensat(rustix::fs::CWD, path, times, rustix::fs::AtFlags::SYMLINK_NOFOLLOW);
+        let times = rustix::fs::Timestamps {
+            last_access: spec(accessed),
+            last_modification: spec(modified),
+        };
+        let set = |times| {
+            rustix::fs::utimensat(
+                rustix::fs::CWD,
+                path,
+                times,
+                rustix::fs::AtFlags::SYMLINK_NOFOLLOW,
+            )
+        };
         match set(&times) {
             // A user who can write a file but does not own it may set its times only to the current
             // time.

@@ -13,7 +13,11 @@ use std::{fs, io};
 struct Nothing;
 impl Blobs for Nothing {
     fn fetch(&mut self, hash: &str) -> Result<LargeContent, ModuleError> {
-        if hash == HELLO { Ok("hello".into()) } else { Err(ModuleError::failed(format!("no {hash}"))) }
+        if hash == HELLO {
+            Ok("hello".into())
+        } else {
+            Err(ModuleError::failed(format!("no {hash}")))
+        }
     }
 }
 
@@ -61,11 +65,19 @@ fn plan_and_apply(path: &Path, desired: &Desired) -> Vec<Change> {
     let planned = plan.files().converge(path, desired).expect("plans");
     assert_eq!(tree(path.parent().expect("in a directory")), before, "a plan changes nothing");
     let changes = plan.finish();
-    assert!(!plan.files().converge(path, desired).expect("plans again"), "what is planned is seen: {:?}", plan.finish());
+    assert!(
+        !plan.files().converge(path, desired).expect("plans again"),
+        "what is planned is seen: {:?}",
+        plan.finish()
+    );
     let mut live = host(true);
     assert_eq!(live.files().converge(path, desired).expect("applies"), planned);
     assert_eq!(live.finish(), changes, "plan and apply agree");
-    assert!(!live.files().converge(path, desired).expect("applies again"), "nothing is left: {:?}", live.finish());
+    assert!(
+        !live.files().converge(path, desired).expect("applies again"),
+        "nothing is left: {:?}",
+        live.finish()
+    );
     changes
 }
 
@@ -75,7 +87,12 @@ fn tree(dir: &Path) -> Vec<String> {
         let meta = fs::symlink_metadata(&entry).expect("there");
         // This traversal itself updates the access times of directories.
         let accessed = if meta.is_dir() { None } else { meta.accessed().ok() };
-        all.push(format!("{} {:o} {:?} {accessed:?}", entry.display(), meta.mode(), meta.modified()));
+        all.push(format!(
+            "{} {:o} {:?} {accessed:?}",
+            entry.display(),
+            meta.mode(),
+            meta.modified()
+        ));
         if meta.is_dir() {
             all.extend(tree(&entry));
         }
@@ -96,9 +113,23 @@ fn a_file_comes_changes_and_goes() {
     let changed = plan_and_apply(&path, &file("two\n"));
     assert_eq!(names(&changed[0]), ["content"]);
     assert_eq!(changed[0].fields[0].before, Value::str("one\n"));
-    assert_eq!(fs::metadata(&path).expect("there").mode() & 0o7777, 0o640, "what is not desired stays");
-    let attributes = plan_and_apply(&path, &Desired { mode: Some(Mode::Symbolic("u+x,o=r".into())), follow: true, ..Desired::default() });
-    assert_eq!((names(&attributes[0]), &attributes[0].fields[0].after), (vec!["mode"], &Value::str("0744")));
+    assert_eq!(
+        fs::metadata(&path).expect("there").mode() & 0o7777,
+        0o640,
+        "what is not desired stays"
+    );
+    let attributes = plan_and_apply(
+        &path,
+        &Desired {
+            mode: Some(Mode::Symbolic("u+x,o=r".into())),
+            follow: true,
+            ..Desired::default()
+        },
+    );
+    assert_eq!(
+        (names(&attributes[0]), &attributes[0].fields[0].after),
+        (vec!["mode"], &Value::str("0744"))
+    );
     let gone = plan_and_apply(&path, &entry(Entry::Absent));
     assert_eq!((gone[0].action, names(&gone[0])), (Action::Delete, vec!["state"]));
     assert!(!path.exists());
@@ -111,16 +142,25 @@ fn a_device_is_not_replaced() {
     let path = dir.path().join("null");
     // Only root can create devices.
     let mode = rustix::fs::Mode::from_raw_mode(0o666);
-    let made = rustix::fs::mknodat(rustix::fs::CWD, &path, rustix::fs::FileType::CharacterDevice, mode, rustix::fs::makedev(1, 3));
+    let made = rustix::fs::mknodat(
+        rustix::fs::CWD,
+        &path,
+        rustix::fs::FileType::CharacterDevice,
+        mode,
+        rustix::fs::makedev(1, 3),
+    );
     if !rustix::process::geteuid().is_root() {
         return assert!(made.is_err());
     }
     made.expect("a device");
     for desired in [file("text"), entry(Entry::Link("elsewhere".into()))] {
-        let why = message(host(true).files().converge(&path, &Desired { follow: false, ..desired }));
+        let why =
+            message(host(true).files().converge(&path, &Desired { follow: false, ..desired }));
         assert!(why.contains("device"), "{why}");
     }
-    assert!(std::os::unix::fs::FileTypeExt::is_char_device(&fs::symlink_metadata(&path).expect("there").file_type()));
+    assert!(std::os::unix::fs::FileTypeExt::is_char_device(
+        &fs::symlink_metadata(&path).expect("there").file_type()
+    ));
 }
 
 #[test]
@@ -130,18 +170,26 @@ fn content_by_hash_is_fetched_only_when_it_differs() {
     assert_eq!(plan_and_apply(&path, &entry(Entry::File(Content::Blob(HELLO.into())))).len(), 1);
     assert_eq!(fs::read_to_string(&path).expect("written"), "hello");
     let other = "0".repeat(64);
-    assert!(message(host(false).files().converge(&path, &entry(Entry::File(Content::Blob(other))))).starts_with("no 000"));
+    assert!(
+        message(host(false).files().converge(&path, &entry(Entry::File(Content::Blob(other)))))
+            .starts_with("no 000")
+    );
 }
 
 #[test]
 fn secret_and_binary_content_show_as_digests() {
     let dir = scratch();
     let path = dir.path().join("f");
-    let shown = |changes: Vec<Change>| changes[0].fields.iter().find(|f| f.name == "content").expect("content").after.clone();
+    let shown = |changes: Vec<Change>| {
+        changes[0].fields.iter().find(|f| f.name == "content").expect("content").after.clone()
+    };
     let secret = shown(plan_and_apply(&path, &Desired { secret: true, ..file("hello") }));
     assert!(secret.has_secret() && !format!("{secret:?}").contains("hello"));
     let binary = shown(plan_and_apply(&path, &entry(Entry::File(Content::of(vec![0xff, 0])))));
-    assert!(binary.to_string().starts_with("blake3:") && binary.to_string().ends_with(" (2 bytes)"), "{binary}");
+    assert!(
+        binary.to_string().starts_with("blake3:") && binary.to_string().ends_with(" (2 bytes)"),
+        "{binary}"
+    );
     let large = shown(plan_and_apply(&path, &file(&"x".repeat(300 << 10))));
     assert!(large.to_string().ends_with(" (307200 bytes)"), "{large}");
 }
@@ -152,11 +200,16 @@ fn what_held_a_secret_stays_hidden() {
     let path = dir.path().join("f");
     for live in [false, true] {
         let mut host = host(live);
-        host.files().converge(&path, &Desired { secret: true, ..file("old password") }).expect("written");
+        host.files()
+            .converge(&path, &Desired { secret: true, ..file("old password") })
+            .expect("written");
         host.finish();
         host.files().converge(&path, &file("plain")).expect("written");
         let shown = format!("{:?}", host.finish());
-        assert!(shown.contains("blake3") && !shown.contains("password") && !shown.contains("plain"), "{shown}");
+        assert!(
+            shown.contains("blake3") && !shown.contains("password") && !shown.contains("plain"),
+            "{shown}"
+        );
     }
 }
 
@@ -164,7 +217,8 @@ fn what_held_a_secret_stays_hidden() {
 fn directories_come_with_their_parents() {
     let dir = scratch();
     let path = dir.path().join("a/b/c");
-    let desired = Desired { mode: Some(Mode::Symbolic("u=rwx,g=rx,o=".into())), ..entry(Entry::Directory) };
+    let desired =
+        Desired { mode: Some(Mode::Symbolic("u=rwx,g=rx,o=".into())), ..entry(Entry::Directory) };
     let mut plan = host(false);
     plan.files().converge(&path, &desired).expect("plans");
     let planned = plan.finish();
@@ -172,7 +226,8 @@ fn directories_come_with_their_parents() {
     live.files().converge(&path, &desired).expect("applies");
     assert_eq!(live.finish(), planned);
     let paths: Vec<_> = planned.iter().map(|c| c.name.clone()).collect();
-    let expected: Vec<_> = ["a", "a/b", "a/b/c"].iter().map(|p| dir.path().join(p).display().to_string()).collect();
+    let expected: Vec<_> =
+        ["a", "a/b", "a/b/c"].iter().map(|p| dir.path().join(p).display().to_string()).collect();
     assert_eq!(paths, expected);
     assert_eq!(fs::metadata(dir.path().join("a")).expect("there").mode() & 0o7777, 0o750);
     fs::write(path.join("deep"), "x").expect("written");
@@ -185,7 +240,9 @@ fn a_directory_with_the_setgid_bit_gives_its_group() {
     let parent = dir.path().join("shared");
     fs::create_dir(&parent).expect("made");
     if std::os::unix::fs::chown(&parent, None, Some(4711)).is_err() {
-        print_notice("a_directory_with_the_setgid_bit_gives_its_group runs without root: the group stays this user's own");
+        print_notice(
+            "a_directory_with_the_setgid_bit_gives_its_group runs without root: the group stays this user's own",
+        );
     }
     fs::set_permissions(&parent, fs::Permissions::from_mode(0o2775)).expect("set");
     plan_and_apply(&parent.join("f"), &file("x"));
@@ -201,12 +258,18 @@ fn links_are_made_turned_and_followed() {
     let (real, link) = (dir.path().join("real"), dir.path().join("link"));
     fs::write(&real, "x").expect("written");
     let made = plan_and_apply(&link, &entry(Entry::Link("real".into())));
-    assert_eq!((made[0].kind.as_str(), names(&made[0])[..2].to_vec()), ("link", vec!["state", "target"]));
+    assert_eq!(
+        (made[0].kind.as_str(), names(&made[0])[..2].to_vec()),
+        ("link", vec!["state", "target"])
+    );
     plan_and_apply(&link, &file("through"));
     assert_eq!(fs::read_to_string(&real).expect("there"), "through");
     assert!(link.is_symlink());
     let turned = plan_and_apply(&link, &entry(Entry::Link("gone".into())));
-    assert_eq!((names(&turned[0]), &turned[0].fields[0].before), (vec!["target"], &Value::str("real")));
+    assert_eq!(
+        (names(&turned[0]), &turned[0].fields[0].before),
+        (vec!["target"], &Value::str("real"))
+    );
     plan_and_apply(&link, &file("where it leads"));
     assert_eq!(fs::read_to_string(dir.path().join("gone")).expect("there"), "where it leads");
     plan_and_apply(&link, &Desired { follow: false, ..file("in its place") });
@@ -214,12 +277,20 @@ fn links_are_made_turned_and_followed() {
     let hard = dir.path().join("hard");
     let made = plan_and_apply(&hard, &entry(Entry::Hard(real.clone())));
     assert_eq!(names(&made[0]), ["state", "target"]);
-    assert_eq!(fs::metadata(&hard).expect("there").ino(), fs::metadata(&real).expect("there").ino());
+    assert_eq!(
+        fs::metadata(&hard).expect("there").ino(),
+        fs::metadata(&real).expect("there").ino()
+    );
     symlink("loop", dir.path().join("loop")).expect("made");
-    assert!(message(host(true).files().stat_followed(&dir.path().join("loop"))).contains("too many links"));
+    assert!(
+        message(host(true).files().stat_followed(&dir.path().join("loop")))
+            .contains("too many links")
+    );
     fs::create_dir(dir.path().join("full")).expect("made");
     fs::write(dir.path().join("full/x"), "x").expect("written");
-    let refused = message(host(true).files().converge(&dir.path().join("full"), &entry(Entry::Link("real".into()))));
+    let refused = message(
+        host(true).files().converge(&dir.path().join("full"), &entry(Entry::Link("real".into()))),
+    );
     assert!(refused.contains("not empty"), "{refused}");
 }
 
@@ -227,7 +298,8 @@ fn links_are_made_turned_and_followed() {
 fn times_are_set_once() {
     let dir = scratch();
     let path = dir.path().join("f");
-    let changes = plan_and_apply(&path, &Desired { times: (None, Some(1_000_000_000.5)), ..file("x") });
+    let changes =
+        plan_and_apply(&path, &Desired { times: (None, Some(1_000_000_000.5)), ..file("x") });
     assert!(names(&changes[0]).contains(&"modified"));
     let stat = host(true).files().stat(&path).expect("there").expect("there");
     assert!((stat.times.1 - 1_000_000_000.5).abs() < 1e-6);
@@ -250,7 +322,10 @@ fn a_plan_sees_what_it_wrote() {
     assert_eq!(files.read(&at.join("sub/deep/../deep/f")).expect("read"), Some(b"new".to_vec()));
     assert_eq!(files.list(&at).expect("listed"), Some(vec!["link".to_string(), "sub".to_string()]));
     assert_eq!(files.stat(&at.join("old")).expect("looked"), None);
-    assert_eq!(files.digest(&at.join("link/f"), "md5").expect("read").as_deref(), Some("22af645d1859cb5ca6da0c484f1f37ea"));
+    assert_eq!(
+        files.digest(&at.join("link/f"), "md5").expect("read").as_deref(),
+        Some("22af645d1859cb5ca6da0c484f1f37ea")
+    );
     files.converge(&at, &entry(Entry::Absent)).expect("plans");
     assert_eq!(files.stat(&at.join("sub/deep/f")).expect("looked"), None);
     files.converge(&at, &entry(Entry::Directory)).expect("plans");
@@ -292,8 +367,16 @@ fn says_why_it_cannot() {
             ("f/g", file("x"), "/f is a file"),
             ("f", entry(Entry::Directory), "it exists as a file"),
             ("f/g", entry(Entry::Directory), "/f is a file"),
-            ("no", Desired { mode: Some(Mode::Bits(0o600)), ..Desired::default() }, "it does not exist"),
-            ("f", Desired { owner: Some("no-such-user".into()), ..Desired::default() }, "there is no user `no-such-user`"),
+            (
+                "no",
+                Desired { mode: Some(Mode::Bits(0o600)), ..Desired::default() },
+                "it does not exist",
+            ),
+            (
+                "f",
+                Desired { owner: Some("no-such-user".into()), ..Desired::default() },
+                "there is no user `no-such-user`",
+            ),
             ("h", entry(Entry::Hard("/no/such".into())), "that file does not exist"),
         ] {
             let found = message(files.converge(&dir.path().join(name), &desired));
@@ -306,19 +389,25 @@ fn says_why_it_cannot() {
 #[test]
 fn a_full_disk_keeps_the_old_file() {
     let dir = scratch();
-    let mounted = std::process::Command::new("mount").args(["-t", "tmpfs", "-o", "size=64k", "none"]).arg(dir.path()).output();
+    let mounted = std::process::Command::new("mount")
+        .args(["-t", "tmpfs", "-o", "size=64k", "none"])
+        .arg(dir.path())
+        .output();
     if !mounted.is_ok_and(|output| output.status.success()) {
         let local = std::env::var_os("ENGINE_TESTS").is_some_and(|v| v == "local");
         assert!(
             local || !rustix::process::geteuid().is_root(),
             "root cannot mount a small file system: ENGINE_TESTS=local leaves this out"
         );
-        return print_notice("a_full_disk_keeps_the_old_file is skipped: mounting a small file system needs root");
+        return print_notice(
+            "a_full_disk_keeps_the_old_file is skipped: mounting a small file system needs root",
+        );
     }
     let path = dir.path().join("f");
     fs::write(&path, "old").expect("written");
     let found = message(host(true).files().converge(&path, &file(&"x".repeat(1 << 20))));
-    let (kept, left) = (fs::read_to_string(&path), fs::read_dir(dir.path()).map(|entries| entries.count()));
+    let (kept, left) =
+        (fs::read_to_string(&path), fs::read_dir(dir.path()).map(|entries| entries.count()));
     let unmounted = std::process::Command::new("umount").arg(dir.path()).status();
     assert!(found.ends_with("No space left on device"), "{found}");
     assert_eq!((kept.expect("there"), left.expect("listed")), ("old".to_string(), 1));
@@ -359,7 +448,11 @@ fn a_write_killed_at_any_moment_leaves_old_or_new() {
         writer.kill().expect("killed");
         writer.wait().expect("gone");
         let found = fs::read(&path).expect("there");
-        assert_eq!((found.len(), found.iter().all(|byte| *byte == found[0])), (300_000, true), "old or new, never a mixture");
+        assert_eq!(
+            (found.len(), found.iter().all(|byte| *byte == found[0])),
+            (300_000, true),
+            "old or new, never a mixture"
+        );
         assert_eq!(fs::metadata(&path).expect("there").mode() & 0o7777, 0o640);
     }
 }

@@ -97,7 +97,12 @@ impl Files<'_> {
     }
 
     /// Reads the file `at`, which is the resolved form of `path`.
-    fn content_at(&mut self, path: &Path, at: &Path, stat: &Stat) -> Result<LargeContent, ModuleError> {
+    fn content_at(
+        &mut self,
+        path: &Path,
+        at: &Path,
+        stat: &Stat,
+    ) -> Result<LargeContent, ModuleError> {
         require_file(path, stat)?;
         self.host.track_read(at);
         if let Some(known) = self.known_part(at)? {
@@ -107,7 +112,10 @@ impl Files<'_> {
             Some(NodeKind::File(bytes)) => return Ok(bytes.clone()),
             Some(NodeKind::Sent { hash, size }) => {
                 let (hash, size) = (hash.clone(), *size);
-                return self.host.content_at_most(&hash, HELD as u64)?.map_err(|_| too_large_for_plan(path, size));
+                return self
+                    .host
+                    .content_at_most(&hash, HELD as u64)?
+                    .map_err(|_| too_large_for_plan(path, size));
             }
             _ => {}
         }
@@ -134,15 +142,24 @@ impl Files<'_> {
 
     /// Returns a file's hex digests for several algorithms, following symlinks and reading it once.
     /// Returns `None` if it does not exist.
-    pub fn digests(&mut self, path: &Path, algorithms: &[&str]) -> Result<Option<Vec<String>>, ModuleError> {
+    pub fn digests(
+        &mut self,
+        path: &Path,
+        algorithms: &[&str],
+    ) -> Result<Option<Vec<String>>, ModuleError> {
         let Some(stat) = self.stat_followed(path)? else { return Ok(None) };
         require_file(path, &stat)?;
         let at = self.resolve(path, true)?;
         if self.known_part(&at)?.is_some() {
-            return Err(ModuleError::Unknown(format!("what {} holds is not known as a whole", at.display())));
+            return Err(ModuleError::Unknown(format!(
+                "what {} holds is not known as a whole",
+                at.display()
+            )));
         }
         let digests = match self.planned(&at) {
-            Some(NodeKind::Sent { hash, .. }) if algorithms.iter().all(|name| *name == digest::CONTENT) => {
+            Some(NodeKind::Sent { hash, .. })
+                if algorithms.iter().all(|name| *name == digest::CONTENT) =>
+            {
                 Ok(algorithms.iter().map(|_| hash.clone()).collect())
             }
             Some(NodeKind::Sent { .. }) => digest::of(&*self.content_of(path, &stat)?, algorithms),
@@ -156,14 +173,20 @@ impl Files<'_> {
     /// that are not UTF-8 are converted lossily and cannot be opened; see [`Files::names`].
     pub fn list(&mut self, path: &Path) -> Result<Option<Vec<String>>, ModuleError> {
         let names = self.names(path)?;
-        Ok(names.map(|names| names.into_iter().map(|name| name.to_string_lossy().into_owned()).collect()))
+        Ok(names.map(|names| {
+            names.into_iter().map(|name| name.to_string_lossy().into_owned()).collect()
+        }))
     }
 
     /// Returns a directory's sorted raw entry names, or `None` if it does not exist.
     pub fn names(&mut self, path: &Path) -> Result<Option<Vec<OsString>>, ModuleError> {
         let Some(stat) = self.stat_followed(path)? else { return Ok(None) };
         if stat.kind != FileKind::Directory {
-            return Err(ModuleError::failed(format!("cannot list {}: it is a {}, not a directory", path.display(), stat.kind.word())));
+            return Err(ModuleError::failed(format!(
+                "cannot list {}: it is a {}, not a directory",
+                path.display(),
+                stat.kind.word()
+            )));
         }
         let at = self.resolve(path, true)?;
         let real = |at: &Path| system::list(at).map_err(|e| failed("list", path, &e));
@@ -195,13 +218,20 @@ impl Files<'_> {
         if let Some(why) = overlay.open.get(at).cloned() {
             return match &self.host.guesses {
                 Some(_) => self.guess(at, &why),
-                None => Err(ModuleError::Unknown(format!("what {} holds depends on {why}", at.display()))),
+                None => Err(ModuleError::Unknown(format!(
+                    "what {} holds depends on {why}",
+                    at.display()
+                ))),
             };
         }
         let Some(possible) = overlay.maker_of(HostObject::Path(at)) else { return Ok(None) };
         let plausible = overlay.plausible_maker_of(at);
-        let creates_it = self.host.guesses.as_ref().is_some_and(|guesses| guesses.how == Assumption::Missing);
-        if creates_it && plausible.is_none() && at.parent().is_some_and(|parent| matches!(self.look(parent), Ok(Some(_)))) {
+        let creates_it =
+            self.host.guesses.as_ref().is_some_and(|guesses| guesses.how == Assumption::Missing);
+        if creates_it
+            && plausible.is_none()
+            && at.parent().is_some_and(|parent| matches!(self.look(parent), Ok(Some(_))))
+        {
             return Ok(None);
         }
         let what = plausible.unwrap_or(possible).to_owned();
@@ -212,7 +242,10 @@ impl Files<'_> {
     pub fn stays_missing(&mut self, path: &Path) -> Result<bool, ModuleError> {
         let at = self.resolve(path, false)?;
         let overlay = &self.host.overlay;
-        Ok(!self.host.live && self.look(&at)?.is_none() && !overlay.open.contains_key(&at) && overlay.plausible_maker_of(&at).is_none())
+        Ok(!self.host.live
+            && self.look(&at)?.is_none()
+            && !overlay.open.contains_key(&at)
+            && overlay.plausible_maker_of(&at).is_none())
     }
 
     /// Checks that a plan knows all entries of a directory.
@@ -222,7 +255,10 @@ impl Files<'_> {
     pub fn require_known_entries(&mut self, directory: &Path) -> Result<(), ModuleError> {
         let at = self.resolve(directory, true)?;
         match self.host.overlay.maker_of_entries(&at).filter(|_| !self.host.live) {
-            Some(what) => Err(ModuleError::Unknown(format!("the entries of {} depend on {what}", directory.display()))),
+            Some(what) => Err(ModuleError::Unknown(format!(
+                "the entries of {} depend on {what}",
+                directory.display()
+            ))),
             None => Ok(()),
         }
     }
@@ -238,17 +274,35 @@ impl Files<'_> {
             OverlayEntry::Nothing => real(),
             OverlayEntry::Missing => Ok(None),
             OverlayEntry::There(node) => {
-                let (mode, uid, gid, times) = (node.mode, node.uid, node.gid, (node.times.0, node.times.1, node.times.1));
+                let (mode, uid, gid, times) =
+                    (node.mode, node.uid, node.gid, (node.times.0, node.times.1, node.times.1));
                 let made = |kind, size: u64, target| {
                     let blocks = (size.div_ceil(512), 4096);
-                    Stat { kind, mode, uid, gid, size, inode: 0, device: 0, device_type: 0, blocks, links: 1, times, target }
+                    Stat {
+                        kind,
+                        mode,
+                        uid,
+                        gid,
+                        size,
+                        inode: 0,
+                        device: 0,
+                        device_type: 0,
+                        blocks,
+                        links: 1,
+                        times,
+                        target,
+                    }
                 };
                 Ok(match &node.kind {
                     NodeKind::Kept => real()?.map(|real| Stat { mode, uid, gid, times, ..real }),
                     NodeKind::File(bytes) => Some(made(FileKind::File, bytes.len() as u64, None)),
                     NodeKind::Sent { size, .. } => Some(made(FileKind::File, *size, None)),
                     NodeKind::Directory => Some(made(FileKind::Directory, 0, None)),
-                    NodeKind::Link(target) => Some(made(FileKind::Link, target.as_os_str().len() as u64, Some(target.clone()))),
+                    NodeKind::Link(target) => Some(made(
+                        FileKind::Link,
+                        target.as_os_str().len() as u64,
+                        Some(target.clone()),
+                    )),
                 })
             }
         }
@@ -261,7 +315,12 @@ impl Files<'_> {
     }
 
     /// Like `resolve`, but also adds each symlink that it follows to `by`, with its owner.
-    pub(crate) fn resolve_by(&self, path: &Path, follow: bool, by: &mut Vec<(PathBuf, u32)>) -> Result<PathBuf, ModuleError> {
+    pub(crate) fn resolve_by(
+        &self,
+        path: &Path,
+        follow: bool,
+        by: &mut Vec<(PathBuf, u32)>,
+    ) -> Result<PathBuf, ModuleError> {
         let before = by.len();
         if let Some((folder, name)) = self.known_folder(path) {
             let at = folder.join(name);
@@ -271,12 +330,17 @@ impl Files<'_> {
         }
         let mut pending: Vec<OsString> = Vec::new();
         let push = |pending: &mut Vec<OsString>, path: &Path| {
-            let parts = path.components().filter(|c| matches!(c, Component::Normal(_) | Component::ParentDir));
-            pending.extend(parts.map(|c| c.as_os_str().to_os_string()).collect::<Vec<_>>().into_iter().rev());
+            let parts = path
+                .components()
+                .filter(|c| matches!(c, Component::Normal(_) | Component::ParentDir));
+            pending.extend(
+                parts.map(|c| c.as_os_str().to_os_string()).collect::<Vec<_>>().into_iter().rev(),
+            );
         };
         push(&mut pending, path);
         if path.is_relative() {
-            let here = std::env::current_dir().map_err(|e| failed("find the directory of", path, &e))?;
+            let here =
+                std::env::current_dir().map_err(|e| failed("find the directory of", path, &e))?;
             push(&mut pending, &here);
         }
         let mut at = PathBuf::from("/");
@@ -317,11 +381,19 @@ impl Files<'_> {
 fn require_file(path: &Path, stat: &Stat) -> Result<(), ModuleError> {
     match stat.kind {
         FileKind::File => Ok(()),
-        other => Err(ModuleError::failed(format!("cannot read {}: it is a {}", path.display(), other.word()))),
+        other => Err(ModuleError::failed(format!(
+            "cannot read {}: it is a {}",
+            path.display(),
+            other.word()
+        ))),
     }
 }
 
 /// Returns the `Unknown` error for content that is too large to be sent to the host in a plan.
 fn too_large_for_plan(path: &Path, size: u64) -> ModuleError {
-    ModuleError::Unknown(format!("what {} holds: {} MiB that only apply sends", path.display(), size >> 20))
+    ModuleError::Unknown(format!(
+        "what {} holds: {} MiB that only apply sends",
+        path.display(),
+        size >> 20
+    ))
 }

@@ -12,32 +12,54 @@ pub(super) fn runs() -> bool {
         return false;
     }
     let Ok(processes) = std::fs::read_dir("/proc") else { return false };
-    processes.flatten().any(|p| std::fs::read_to_string(p.path().join("comm")).is_ok_and(|name| name.trim() == "firewalld"))
+    processes.flatten().any(|p| {
+        std::fs::read_to_string(p.path().join("comm")).is_ok_and(|name| name.trim() == "firewalld")
+    })
 }
 
 impl Firewall<'_> {
-    pub(super) fn observe_firewalld(&mut self, openings: &[Opening], zone: Option<&str>) -> Result<Vec<State>, ModuleError> {
+    pub(super) fn observe_firewalld(
+        &mut self,
+        openings: &[Opening],
+        zone: Option<&str>,
+    ) -> Result<Vec<State>, ModuleError> {
         let now = self.listed(openings, zone, false)?;
         let permanent = self.listed(openings, zone, true)?;
-        Ok(now.into_iter().zip(permanent).map(|(open, permanent)| State { open, permanent }).collect())
+        Ok(now
+            .into_iter()
+            .zip(permanent)
+            .map(|(open, permanent)| State { open, permanent })
+            .collect())
     }
 
     /// Returns, for each opening, whether it is in the runtime configuration, or in the permanent
     /// one if `permanent` is true.
-    fn listed(&mut self, openings: &[Opening], zone: Option<&str>, permanent: bool) -> Result<Vec<bool>, ModuleError> {
+    fn listed(
+        &mut self,
+        openings: &[Opening],
+        zone: Option<&str>,
+        permanent: bool,
+    ) -> Result<Vec<bool>, ModuleError> {
         let mut ask = |what: String| {
             let argv = command(zone, permanent).into_iter().chain([what]);
-            self.host.query(&Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(argv) })
+            self.host.query(&Command {
+                environment: vec![("LC_ALL".into(), "C".into())],
+                ..Command::new(argv)
+            })
         };
         let ports = if openings.iter().any(|o| o.source.is_none()) {
-            parse(&ask("--list-ports".into())?.require("cannot ask firewalld for its ports")?.text())
+            parse(
+                &ask("--list-ports".into())?.require("cannot ask firewalld for its ports")?.text(),
+            )
         } else {
             Vec::new()
         };
         // List all rules in one query, because each `firewall-cmd` call takes about a third of a
         // second.
         let rules = if openings.iter().any(|o| o.source.is_some()) {
-            let listed = ask("--list-rich-rules".into())?.require("cannot ask firewalld for its rules")?.text();
+            let listed = ask("--list-rich-rules".into())?
+                .require("cannot ask firewalld for its rules")?
+                .text();
             listed.lines().map(words).collect()
         } else {
             BTreeSet::new()
@@ -58,7 +80,8 @@ impl Firewall<'_> {
     ) -> Result<(), ModuleError> {
         let verb = if open { "add" } else { "remove" };
         for lasting in [false, true] {
-            let differs = |s: &State| if lasting { permanent && s.permanent != open } else { s.open != open };
+            let differs =
+                |s: &State| if lasting { permanent && s.permanent != open } else { s.open != open };
             let options: Vec<String> = todo
                 .iter()
                 .filter(|(_, state)| differs(state))
@@ -68,7 +91,8 @@ impl Firewall<'_> {
                 })
                 .collect();
             if !options.is_empty() {
-                let doing = format!("firewalld cannot {} ports", if open { "open" } else { "close" });
+                let doing =
+                    format!("firewalld cannot {} ports", if open { "open" } else { "close" });
                 self.act(command(zone, lasting).into_iter().chain(options), &doing)?;
             }
         }
@@ -86,7 +110,11 @@ fn command(zone: Option<&str>, permanent: bool) -> Vec<String> {
 fn rich_rule(opening: &Opening) -> String {
     let family = if opening.ipv6() == Some(true) { "ipv6" } else { "ipv4" };
     let source = opening.source.as_deref().unwrap_or_default();
-    format!(r#"rule family="{family}" source address="{source}" port port="{}" protocol="{}" accept"#, opening.ports('-'), opening.protocol)
+    format!(
+        r#"rule family="{family}" source address="{source}" port port="{}" protocol="{}" accept"#,
+        opening.ports('-'),
+        opening.protocol
+    )
 }
 
 /// Returns the sorted words of a rich rule for comparison, since their order is insignificant
@@ -100,7 +128,9 @@ fn words(rule: &str) -> Vec<String> {
 /// Parses a port list such as `22/tcp 46656-46658/tcp`.
 fn parse(text: &str) -> Vec<Rule> {
     let openings = text.split_whitespace().filter_map(|word| Opening::parse(word, None).ok());
-    openings.map(|o| Rule { first: o.first, last: o.last, protocol: o.protocol, source: None }).collect()
+    openings
+        .map(|o| Rule { first: o.first, last: o.last, protocol: o.protocol, source: None })
+        .collect()
 }
 
 #[cfg(test)]

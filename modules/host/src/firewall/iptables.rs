@@ -28,7 +28,10 @@ impl Firewall<'_> {
         Ok(if output.success() { output.text() } else { String::new() })
     }
 
-    pub(super) fn observe_iptables(&mut self, openings: &[Opening]) -> Result<Vec<State>, ModuleError> {
+    pub(super) fn observe_iptables(
+        &mut self,
+        openings: &[Opening],
+    ) -> Result<Vec<State>, ModuleError> {
         let mut states = vec![State { open: true, permanent: true }; openings.len()];
         for (ipv6, program, files) in FAMILIES {
             let chain = self.chain(program)?;
@@ -51,7 +54,12 @@ impl Firewall<'_> {
         Ok(states)
     }
 
-    pub(super) fn change_iptables(&mut self, todo: &[(Opening, State)], open: bool, permanent: bool) -> Result<(), ModuleError> {
+    pub(super) fn change_iptables(
+        &mut self,
+        todo: &[(Opening, State)],
+        open: bool,
+        permanent: bool,
+    ) -> Result<(), ModuleError> {
         for (ipv6, program, files) in FAMILIES {
             let chain = self.chain(program)?;
             if !filters(&chain) {
@@ -62,15 +70,34 @@ impl Firewall<'_> {
                 if opening.covered(&rules) == open {
                     continue;
                 }
-                let mut argv: Vec<String> = [program, "-w", if open { "-I" } else { "-D" }, "INPUT"].map(String::from).to_vec();
+                let mut argv: Vec<String> =
+                    [program, "-w", if open { "-I" } else { "-D" }, "INPUT"]
+                        .map(String::from)
+                        .to_vec();
                 argv.extend(opening.source.iter().flat_map(|s| ["-s".to_string(), s.clone()]));
                 argv.extend(
-                    ["-p", &opening.protocol, "-m", &opening.protocol, "--dport", &opening.ports(':'), "-j", "ACCEPT"].map(String::from),
+                    [
+                        "-p",
+                        &opening.protocol,
+                        "-m",
+                        &opening.protocol,
+                        "--dport",
+                        &opening.ports(':'),
+                        "-j",
+                        "ACCEPT",
+                    ]
+                    .map(String::from),
                 );
-                self.act(argv, &format!("{program} cannot {} {opening}", if open { "open" } else { "close" }))?;
+                self.act(
+                    argv,
+                    &format!("{program} cannot {} {opening}", if open { "open" } else { "close" }),
+                )?;
             }
             if permanent && let Some(file) = files.iter().find(|f| Path::new(f).exists()) {
-                self.act([format!("{program}-save"), "-f".into(), file.to_string()], &format!("cannot keep the rules in {file}"))?;
+                self.act(
+                    [format!("{program}-save"), "-f".into(), file.to_string()],
+                    &format!("cannot keep the rules in {file}"),
+                )?;
             }
         }
         Ok(())
@@ -79,13 +106,18 @@ impl Firewall<'_> {
 
 /// Returns true if a chain listing has the policy DROP, or a rule that drops or rejects.
 fn filters(chain: &str) -> bool {
-    let turns_away = |l: &str| l.starts_with("-P INPUT DROP") || l.ends_with("-j DROP") || l.contains("-j REJECT");
+    let turns_away = |l: &str| {
+        l.starts_with("-P INPUT DROP") || l.ends_with("-j DROP") || l.contains("-j REJECT")
+    };
     chain.lines().any(turns_away)
 }
 
 /// Parses the INPUT rules that accept ports without further conditions.
 fn parse(text: &str) -> Vec<Rule> {
-    text.lines().filter_map(|line| line.strip_prefix("-A INPUT ")).flat_map(|line| parse_rule(line).unwrap_or_default()).collect()
+    text.lines()
+        .filter_map(|line| line.strip_prefix("-A INPUT "))
+        .flat_map(|line| parse_rule(line).unwrap_or_default())
+        .collect()
 }
 
 /// Parses the options of one INPUT rule into the port ranges that it accepts. Returns `None` if it
@@ -98,7 +130,17 @@ fn parse_rule(line: &str) -> Option<Vec<Rule>> {
             "-p" => protocol = words.next(),
             "-s" => source = Some(network(words.next()?).ok()?),
             "-m" => {
-                if !matches!(words.next()?, "tcp" | "udp" | "sctp" | "dccp" | "multiport" | "comment" | "conntrack" | "state") {
+                if !matches!(
+                    words.next()?,
+                    "tcp"
+                        | "udp"
+                        | "sctp"
+                        | "dccp"
+                        | "multiport"
+                        | "comment"
+                        | "conntrack"
+                        | "state"
+                ) {
                     return None;
                 }
             }
@@ -119,7 +161,12 @@ fn parse_rule(line: &str) -> Option<Vec<Rule>> {
     let protocol = protocol.filter(|_| accepts)?;
     let range = |p: &str| {
         let (first, last) = p.split_once(':').unwrap_or((p, p));
-        Some(Rule { first: first.parse().ok()?, last: last.parse().ok()?, protocol: protocol.to_string(), source: source.clone() })
+        Some(Rule {
+            first: first.parse().ok()?,
+            last: last.parse().ok()?,
+            protocol: protocol.to_string(),
+            source: source.clone(),
+        })
     };
     ports?.split(',').map(range).collect()
 }
@@ -132,7 +179,10 @@ mod tests {
 
     #[test]
     fn chain() {
-        assert!(filters(CHAIN) && !filters("-P INPUT ACCEPT\n-A INPUT -p tcp -m tcp --dport 22 -j ACCEPT\n"));
+        assert!(
+            filters(CHAIN)
+                && !filters("-P INPUT ACCEPT\n-A INPUT -p tcp -m tcp --dport 22 -j ACCEPT\n")
+        );
         let rules = parse(CHAIN);
         let shown: Vec<_> = rules.iter().map(|r| (r.first, r.last, r.source.as_deref())).collect();
         let from = Some("10.0.0.0/8");

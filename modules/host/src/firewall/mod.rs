@@ -63,23 +63,37 @@ impl Opening {
         let (ports, protocol) = text.trim().split_once('/').unwrap_or((text.trim(), "tcp"));
         let protocol = protocol.to_ascii_lowercase();
         if !["tcp", "udp", "sctp", "dccp"].contains(&protocol.as_str()) {
-            return Err(format!("`{text}` names the protocol `{protocol}`; known are tcp, udp, sctp and dccp"));
+            return Err(format!(
+                "`{text}` names the protocol `{protocol}`; known are tcp, udp, sctp and dccp"
+            ));
         }
         let (first, last) = ports.split_once(['-', ':']).unwrap_or((ports, ports));
         let port = |p: &str| {
-            p.trim().parse::<u16>().ok().filter(|p| *p > 0).ok_or(format!("`{text}` is no port from 1 to 65535, nor a range of them"))
+            p.trim()
+                .parse::<u16>()
+                .ok()
+                .filter(|p| *p > 0)
+                .ok_or(format!("`{text}` is no port from 1 to 65535, nor a range of them"))
         };
         let (first, last) = (port(first)?, port(last)?);
         if last < first {
             return Err(format!("`{text}` ends before it starts"));
         }
-        let source = source.map(str::trim).filter(|s| !s.is_empty() && !matches!(*s, "0.0.0.0/0" | "any")).map(network).transpose()?;
+        let source = source
+            .map(str::trim)
+            .filter(|s| !s.is_empty() && !matches!(*s, "0.0.0.0/0" | "any"))
+            .map(network)
+            .transpose()?;
         Ok(Opening { first, last, protocol, source })
     }
 
     /// Formats the port or range, with `between` as the range separator.
     fn ports(&self, between: char) -> String {
-        if self.first == self.last { self.first.to_string() } else { format!("{}{between}{}", self.first, self.last) }
+        if self.first == self.last {
+            self.first.to_string()
+        } else {
+            format!("{}{between}{}", self.first, self.last)
+        }
     }
 
     /// Returns whether the source is IPv6, or `None` if any source is allowed.
@@ -87,11 +101,16 @@ impl Opening {
         self.source.as_ref().map(|s| s.contains(':'))
     }
 
-    /// Returns true if the rules together accept every port of this opening, for its protocol and source.
+    /// Returns true if the rules together accept every port of this opening, for its protocol and
+    /// source.
     fn covered(&self, rules: &[Rule]) -> bool {
-        let fits = |r: &&Rule| (r.protocol == self.protocol || r.protocol == "any") && (r.source.is_none() || r.source == self.source);
+        let fits = |r: &&Rule| {
+            (r.protocol == self.protocol || r.protocol == "any")
+                && (r.source.is_none() || r.source == self.source)
+        };
         let rules: Vec<&Rule> = rules.iter().filter(fits).collect();
-        (self.first..=self.last).all(|port| rules.iter().any(|r| (r.first..=r.last).contains(&port)))
+        (self.first..=self.last)
+            .all(|port| rules.iter().any(|r| (r.first..=r.last).contains(&port)))
     }
 }
 
@@ -166,11 +185,14 @@ impl Firewall<'_> {
             return Ok(Some(Backend::Iptables));
         }
         let overlay = self.host.overlay();
-        let planned = overlay
-            .states_of(super::packages::KIND)
-            .find(|(name, state)| ["firewalld", "ufw", "nftables", "iptables-persistent"].contains(name) && !matches!(state, Value::Null));
+        let planned = overlay.states_of(super::packages::KIND).find(|(name, state)| {
+            ["firewalld", "ufw", "nftables", "iptables-persistent"].contains(name)
+                && !matches!(state, Value::Null)
+        });
         match planned.map(|(name, _)| name.to_string()) {
-            Some(name) if !self.host.is_live() => Err(ModuleError::Unknown(format!("the firewall ({name} is installed first)"))),
+            Some(name) if !self.host.is_live() => {
+                Err(ModuleError::Unknown(format!("the firewall ({name} is installed first)")))
+            }
             _ => Ok(None),
         }
     }
@@ -219,14 +241,21 @@ impl Firewall<'_> {
         }
         if !self.host.is_live() {
             for (opening, state) in &todo {
-                let after = Value::map([("open", open.into()), ("permanent", (if permanent { open } else { state.permanent }).into())]);
+                let after = Value::map([
+                    ("open", open.into()),
+                    ("permanent", (if permanent { open } else { state.permanent }).into()),
+                ]);
                 self.host.overlay().set_state(KIND, &key(backend, opening, zone), after);
             }
             return Ok(());
         }
         let wanted: Vec<Opening> = todo.into_iter().map(|(o, _)| o).collect();
         let now = self.observe(backend, &wanted, zone)?;
-        match wanted.iter().zip(now).find(|(_, s)| s.open != open || (permanent && s.permanent != open)) {
+        match wanted
+            .iter()
+            .zip(now)
+            .find(|(_, s)| s.open != open || (permanent && s.permanent != open))
+        {
             None => Ok(()),
             Some((opening, _)) => {
                 let failure = Failure::new(format!(
@@ -241,7 +270,12 @@ impl Firewall<'_> {
 
     /// Returns the runtime and permanent state of each opening, with the plan's earlier changes
     /// applied.
-    fn observe(&mut self, backend: Backend, openings: &[Opening], zone: Option<&str>) -> Result<Vec<State>, ModuleError> {
+    fn observe(
+        &mut self,
+        backend: Backend,
+        openings: &[Opening],
+        zone: Option<&str>,
+    ) -> Result<Vec<State>, ModuleError> {
         let observed = match backend {
             Backend::Firewalld => self.observe_firewalld(openings, zone)?,
             Backend::Ufw => self.observe_ufw(openings)?,
@@ -249,15 +283,22 @@ impl Firewall<'_> {
             Backend::Iptables => self.observe_iptables(openings)?,
         };
         let planned = |(opening, state): (&Opening, State)| {
-            let Some(value) = self.host.remembered(KIND, &key(backend, opening, zone)) else { return state };
+            let Some(value) = self.host.remembered(KIND, &key(backend, opening, zone)) else {
+                return state;
+            };
             let is = |name: &str| value.get(name).and_then(Value::as_bool).unwrap_or_default();
             State { open: is("open"), permanent: is("permanent") }
         };
         Ok(openings.iter().zip(observed).map(planned).collect())
     }
 
-    /// Runs a modifying command, except in a plan. Fails with the message `doing` if its exit code is not 0.
-    fn act<S: Into<String>>(&mut self, argv: impl IntoIterator<Item = S>, doing: &str) -> Result<(), ModuleError> {
+    /// Runs a modifying command, except in a plan. Fails with the message `doing` if its exit code
+    /// is not 0.
+    fn act<S: Into<String>>(
+        &mut self,
+        argv: impl IntoIterator<Item = S>,
+        doing: &str,
+    ) -> Result<(), ModuleError> {
         self.host.perform(&Command::new(argv))?.map(|o| o.require(doing)).transpose().map(|_| ())
     }
 
@@ -268,7 +309,8 @@ impl Firewall<'_> {
     }
 }
 
-/// Turns a plan's `Unknown` error for a file into `None`, since the running firewall does not have that file yet. Passes other errors on.
+/// Turns a plan's `Unknown` error for a file into `None`, since the running firewall does not have
+/// that file yet. Passes other errors on.
 fn unknown_is_none(halt: ModuleError) -> Result<Option<Vec<u8>>, ModuleError> {
     match halt {
         ModuleError::Unknown(_) => Ok(None),
@@ -283,7 +325,9 @@ fn key(backend: Backend, opening: &Opening, zone: Option<&str>) -> String {
 
 /// Returns true if `program` is in one of the standard `bin` or `sbin` directories.
 fn has(program: &str) -> bool {
-    ["/usr/sbin", "/sbin", "/usr/bin", "/bin"].iter().any(|folder| Path::new(folder).join(program).exists())
+    ["/usr/sbin", "/sbin", "/usr/bin", "/bin"]
+        .iter()
+        .any(|folder| Path::new(folder).join(program).exists())
 }
 
 #[cfg(test)]
@@ -292,11 +336,22 @@ mod tests {
 
     #[test]
     fn ports() {
-        for (text, shown) in [("22/tcp", "22/tcp"), ("9999", "9999/tcp"), ("46656-46658/TCP", "46656-46658/tcp"), ("1:2/udp", "1-2/udp")] {
+        for (text, shown) in [
+            ("22/tcp", "22/tcp"),
+            ("9999", "9999/tcp"),
+            ("46656-46658/TCP", "46656-46658/tcp"),
+            ("1:2/udp", "1-2/udp"),
+        ] {
             assert_eq!(Opening::parse(text, None).unwrap().to_string(), shown);
         }
-        assert_eq!(Opening::parse("22", Some("10.0.0.0/8")).unwrap().to_string(), "22/tcp from 10.0.0.0/8");
-        assert_eq!(Opening::parse("22", Some("10.0.0.1/32")).unwrap().source.as_deref(), Some("10.0.0.1"));
+        assert_eq!(
+            Opening::parse("22", Some("10.0.0.0/8")).unwrap().to_string(),
+            "22/tcp from 10.0.0.0/8"
+        );
+        assert_eq!(
+            Opening::parse("22", Some("10.0.0.1/32")).unwrap().source.as_deref(),
+            Some("10.0.0.1")
+        );
         for wrong in ["0", "x", "5-2", "70000", "22/icmp", "-", ""] {
             assert!(Opening::parse(wrong, None).is_err(), "{wrong}");
         }
@@ -305,7 +360,12 @@ mod tests {
 
     #[test]
     fn covering() {
-        let rule = |first, last, source: Option<&str>| Rule { first, last, protocol: "tcp".into(), source: source.map(str::to_string) };
+        let rule = |first, last, source: Option<&str>| Rule {
+            first,
+            last,
+            protocol: "tcp".into(),
+            source: source.map(str::to_string),
+        };
         let opening = Opening::parse("10-12", None).unwrap();
         assert!(opening.covered(&[rule(10, 11, None), rule(12, 12, None)]));
         assert!(!opening.covered(&[rule(10, 11, None)]));

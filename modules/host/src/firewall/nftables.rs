@@ -22,7 +22,8 @@ struct Chain {
 }
 
 impl Chain {
-    /// Returns true if the chain's address family applies to the opening's source, or the opening has none.
+    /// Returns true if the chain's address family applies to the opening's source, or the opening
+    /// has none.
     fn concerns(&self, opening: &Opening) -> bool {
         match opening.ipv6() {
             None => true,
@@ -38,7 +39,10 @@ impl Chain {
     fn rule(&self, opening: &Opening) -> Vec<String> {
         let mut words = vec![self.family.clone(), self.table.clone(), self.name.clone()];
         if let Some(source) = &opening.source {
-            words.extend([if source.contains(':') { "ip6" } else { "ip" }, "saddr", source].map(String::from));
+            words.extend(
+                [if source.contains(':') { "ip6" } else { "ip" }, "saddr", source]
+                    .map(String::from),
+            );
         }
         words.extend([&opening.protocol, "dport", &opening.ports('-'), "accept"].map(String::from));
         words
@@ -47,7 +51,9 @@ impl Chain {
 
 /// Runs an nft query, and retries up to four times if it succeeds without output. That can happen
 /// on busy hosts, although even an empty ruleset should print something.
-fn retry_if_empty(mut ask: impl FnMut() -> Result<Output, ModuleError>) -> Result<Output, ModuleError> {
+fn retry_if_empty(
+    mut ask: impl FnMut() -> Result<Output, ModuleError>,
+) -> Result<Output, ModuleError> {
     let mut output = ask()?;
     for _ in 0..4 {
         if !output.success() || !output.stdout.is_empty() {
@@ -70,16 +76,20 @@ impl Firewall<'_> {
         if !has("nft") {
             return Ok(Vec::new());
         }
-        let output = retry_if_empty(|| self.host.query(&Command::new(["nft", "-j", "list", "ruleset"])))?;
+        let output =
+            retry_if_empty(|| self.host.query(&Command::new(["nft", "-j", "list", "ruleset"])))?;
         if !output.success() {
             return Ok(Vec::new());
         }
-        let json: Json =
-            serde_json::from_slice(&output.stdout).map_err(|e| ModuleError::failed(format!("cannot read nft's ruleset: {e}")))?;
+        let json: Json = serde_json::from_slice(&output.stdout)
+            .map_err(|e| ModuleError::failed(format!("cannot read nft's ruleset: {e}")))?;
         Ok(parse(&json))
     }
 
-    pub(super) fn observe_nftables(&mut self, openings: &[Opening]) -> Result<Vec<State>, ModuleError> {
+    pub(super) fn observe_nftables(
+        &mut self,
+        openings: &[Opening],
+    ) -> Result<Vec<State>, ModuleError> {
         let chains = self.chains()?;
         let kept = self.text(PERSISTENT_RULES_FILE)?;
         let state = |o: &Opening| {
@@ -93,7 +103,12 @@ impl Firewall<'_> {
         Ok(openings.iter().map(state).collect())
     }
 
-    pub(super) fn change_nftables(&mut self, todo: &[(Opening, State)], open: bool, permanent: bool) -> Result<(), ModuleError> {
+    pub(super) fn change_nftables(
+        &mut self,
+        todo: &[(Opening, State)],
+        open: bool,
+        permanent: bool,
+    ) -> Result<(), ModuleError> {
         let chains = self.chains()?;
         // Persist first: a port that is already open is attributed to the user's ruleset, and would
         // never be persisted.
@@ -103,7 +118,10 @@ impl Firewall<'_> {
         for (opening, _) in todo {
             for chain in chains.iter().filter(|c| c.concerns(opening) && c.opens(opening) != open) {
                 if open {
-                    let argv = ["nft", "insert", "rule"].iter().map(|w| w.to_string()).chain(chain.rule(opening));
+                    let argv = ["nft", "insert", "rule"]
+                        .iter()
+                        .map(|w| w.to_string())
+                        .chain(chain.rule(opening));
                     self.act(argv, &format!("nft cannot open {opening}"))?;
                 } else {
                     self.close(chain, opening)?;
@@ -113,30 +131,52 @@ impl Firewall<'_> {
         Ok(())
     }
 
-    /// Deletes the chain's rule that accepts exactly this opening. Fails if there is none, as when a rule opens it together with other
-    /// ports.
+    /// Deletes the chain's rule that accepts exactly this opening. Fails if there is none, as when
+    /// a rule opens it together with other ports.
     fn close(&mut self, chain: &Chain, opening: &Opening) -> Result<(), ModuleError> {
         let same = |r: &&(Rule, u64)| {
             (r.0.first, r.0.last, r.0.protocol.as_str(), &r.0.source)
                 == (opening.first, opening.last, opening.protocol.as_str(), &opening.source)
         };
-        let alone = |r: &&(Rule, u64)| chain.rules.iter().filter(|other| other.1 == r.1).count() == 1;
+        let alone =
+            |r: &&(Rule, u64)| chain.rules.iter().filter(|other| other.1 == r.1).count() == 1;
         let Some((_, handle)) = chain.rules.iter().filter(alone).find(same) else {
             let message = format!(
                 "cannot close {opening}: a rule of the chain {} {} {} opens it together with other ports",
                 chain.family, chain.table, chain.name
             );
-            return Err(Failure::new(message).hint("change that rule in the host's own ruleset").into());
+            return Err(Failure::new(message)
+                .hint("change that rule in the host's own ruleset")
+                .into());
         };
-        let argv = ["nft", "delete", "rule", &chain.family, &chain.table, &chain.name, "handle", &handle.to_string()].map(String::from);
+        let argv = [
+            "nft",
+            "delete",
+            "rule",
+            &chain.family,
+            &chain.table,
+            &chain.name,
+            "handle",
+            &handle.to_string(),
+        ]
+        .map(String::from);
         self.act(argv, &format!("nft cannot close {opening}"))
     }
 
-    /// Adds the openings to the file `PERSISTENT_RULES_FILE`, or removes them from it, and makes the host's ruleset
-    /// include that file, so that they survive a reboot.
-    fn persist(&mut self, chains: &[Chain], todo: &[(Opening, State)], open: bool) -> Result<(), ModuleError> {
+    /// Adds the openings to the file `PERSISTENT_RULES_FILE`, or removes them from it, and makes
+    /// the host's ruleset include that file, so that they survive a reboot.
+    fn persist(
+        &mut self,
+        chains: &[Chain],
+        todo: &[(Opening, State)],
+        open: bool,
+    ) -> Result<(), ModuleError> {
         let before = self.text(PERSISTENT_RULES_FILE)?;
-        let Some(ruleset) = RULESETS.iter().find(|f| Path::new(f).exists()).filter(|_| open || !before.is_empty()) else { return Ok(()) };
+        let Some(ruleset) =
+            RULESETS.iter().find(|f| Path::new(f).exists()).filter(|_| open || !before.is_empty())
+        else {
+            return Ok(());
+        };
         let mut lines: Vec<String> = before.lines().map(str::to_string).collect();
         for (opening, _) in todo {
             for chain in chains.iter().filter(|c| c.concerns(opening)) {
@@ -145,12 +185,27 @@ impl Firewall<'_> {
                 lines.extend(open.then_some(line));
             }
         }
-        let file = |text: String| Desired { entry: Some(Entry::File(Content::of(text.into_bytes()))), ..Desired::default() };
-        self.host.files().converge(Path::new("/etc/nftables.d"), &Desired { entry: Some(Entry::Directory), ..Desired::default() })?;
-        self.host.files().converge(Path::new(PERSISTENT_RULES_FILE), &file(lines.iter().map(|l| format!("{l}\n")).collect()))?;
+        let file = |text: String| Desired {
+            entry: Some(Entry::File(Content::of(text.into_bytes()))),
+            ..Desired::default()
+        };
+        self.host.files().converge(
+            Path::new("/etc/nftables.d"),
+            &Desired { entry: Some(Entry::Directory), ..Desired::default() },
+        )?;
+        self.host.files().converge(
+            Path::new(PERSISTENT_RULES_FILE),
+            &file(lines.iter().map(|l| format!("{l}\n")).collect()),
+        )?;
         let text = self.text(ruleset)?;
-        if !text.lines().any(|l| l.trim() == INCLUDE || l.trim() == "include \"/etc/nftables.d/*.nft\"") {
-            self.host.files().converge(Path::new(ruleset), &file(format!("{}\n{INCLUDE}\n", text.trim_end_matches('\n'))))?;
+        if !text
+            .lines()
+            .any(|l| l.trim() == INCLUDE || l.trim() == "include \"/etc/nftables.d/*.nft\"")
+        {
+            self.host.files().converge(
+                Path::new(ruleset),
+                &file(format!("{}\n{INCLUDE}\n", text.trim_end_matches('\n'))),
+            )?;
         }
         Ok(())
     }
@@ -166,7 +221,11 @@ fn parse(json: &Json) -> Vec<Chain> {
     let entries: Vec<&Json> = json["nftables"].as_array().into_iter().flatten().collect();
     let text = |v: &Json, key: &str| v[key].as_str().unwrap_or_default().to_string();
     let mut found = Vec::new();
-    for base in entries.iter().map(|e| &e["chain"]).filter(|c| c["hook"] == "input" && c["type"] == "filter") {
+    for base in entries
+        .iter()
+        .map(|e| &e["chain"])
+        .filter(|c| c["hook"] == "input" && c["type"] == "filter")
+    {
         let (family, table, name) = (text(base, "family"), text(base, "table"), text(base, "name"));
         // Skip the tables that firewalld and iptables manage.
         if table == "firewalld"
@@ -179,18 +238,29 @@ fn parse(json: &Json) -> Vec<Chain> {
         let (mut rules, mut turns_away) = (Vec::new(), base["policy"] == "drop");
         let mut at = 0;
         while at < names.len() {
-            let in_chain = |r: &&Json| r["family"] == family.as_str() && r["table"] == table.as_str() && r["chain"] == names[at].as_str();
+            let in_chain = |r: &&Json| {
+                r["family"] == family.as_str()
+                    && r["table"] == table.as_str()
+                    && r["chain"] == names[at].as_str()
+            };
             for rule in entries.iter().map(|e| &e["rule"]).filter(in_chain).collect::<Vec<_>>() {
-                let expressions: Vec<&Json> = rule["expr"].as_array().into_iter().flatten().collect();
-                turns_away |= expressions.iter().any(|e| e.get("drop").is_some() || e.get("reject").is_some());
-                let jumps = expressions.iter().filter_map(|e| e["jump"]["target"].as_str().or(e["goto"]["target"].as_str()));
+                let expressions: Vec<&Json> =
+                    rule["expr"].as_array().into_iter().flatten().collect();
+                turns_away |= expressions
+                    .iter()
+                    .any(|e| e.get("drop").is_some() || e.get("reject").is_some());
+                let jumps = expressions
+                    .iter()
+                    .filter_map(|e| e["jump"]["target"].as_str().or(e["goto"]["target"].as_str()));
                 for target in jumps.filter(|_| expressions.len() == 1) {
                     if !names.iter().any(|n| n == target) {
                         names.push(target.to_string());
                     }
                 }
                 let handle = rule["handle"].as_u64().unwrap_or_default();
-                rules.extend(openings(&expressions).unwrap_or_default().into_iter().map(|r| (r, handle)));
+                rules.extend(
+                    openings(&expressions).unwrap_or_default().into_iter().map(|r| (r, handle)),
+                );
             }
             at += 1;
         }
@@ -230,10 +300,21 @@ fn openings(expressions: &[&Json]) -> Option<Vec<Rule>> {
         "th" => "any",
         p => p,
     };
-    Some(ports.into_iter().map(|(first, last)| Rule { first, last, protocol: protocol.to_string(), source: source.clone() }).collect())
+    Some(
+        ports
+            .into_iter()
+            .map(|(first, last)| Rule {
+                first,
+                last,
+                protocol: protocol.to_string(),
+                source: source.clone(),
+            })
+            .collect(),
+    )
 }
 
-/// Parses the right side of an nft port match (a port, a range or a set) into ranges of first and last port.
+/// Parses the right side of an nft port match (a port, a range or a set) into ranges of first and
+/// last port.
 fn ranges(right: &Json) -> Option<Vec<(u16, u16)>> {
     let port = |v: &Json| v.as_u64().and_then(|p| u16::try_from(p).ok());
     let one = |v: &Json| match v["range"].as_array().map(Vec::as_slice) {
@@ -249,7 +330,9 @@ fn ranges(right: &Json) -> Option<Vec<(u16, u16)>> {
 fn address(right: &Json) -> Option<String> {
     match (right.as_str(), &right["prefix"]) {
         (Some(address), _) => network(address).ok(),
-        (None, prefix) => network(&format!("{}/{}", prefix["addr"].as_str()?, prefix["len"].as_u64()?)).ok(),
+        (None, prefix) => {
+            network(&format!("{}/{}", prefix["addr"].as_str()?, prefix["len"].as_u64()?)).ok()
+        }
     }
 }
 
@@ -259,7 +342,8 @@ mod tests {
 
     #[test]
     fn silence_is_no_answer() {
-        let output = |code, text: &str| Output { code, stdout: text.into(), stderr: Vec::new(), cut: false };
+        let output =
+            |code, text: &str| Output { code, stdout: text.into(), stderr: Vec::new(), cut: false };
         let mut answers = vec![output(0, "{}"), output(0, ""), output(0, "")];
         assert_eq!(retry_if_empty(|| Ok(answers.pop().unwrap())).unwrap().text(), "{}");
         assert_eq!(retry_if_empty(|| Ok(output(1, ""))).unwrap().code, 1);
@@ -288,7 +372,10 @@ mod tests {
         assert!(opens("22", None) && opens("46656-46658", None) && opens("80", Some("10.0.0.0/8")));
         assert!(!opens("80", None) && !opens("23", None) && !opens("22/udp", None));
         let rule = chains[0].rule(&Opening::parse("80-81", Some("10.1.0.0/16")).unwrap());
-        assert_eq!(line(&rule), "insert rule inet site in ip saddr 10.1.0.0/16 tcp dport 80-81 accept");
+        assert_eq!(
+            line(&rule),
+            "insert rule inet site in ip saddr 10.1.0.0/16 tcp dport 80-81 accept"
+        );
     }
 
     #[test]

@@ -10,33 +10,50 @@ impl Firewall<'_> {
     /// accepts or may accept it.
     pub(crate) fn would_shut(&mut self, port: u16) -> Result<Option<Backend>, ModuleError> {
         let Ok(opening) = Opening::parse(&port.to_string(), None) else { return Ok(None) };
-        let said =
-            |firewall: &Self, kind: &str, name: &str| firewall.host.overlay.state(kind, name).and_then(Value::as_str).map(str::to_owned);
-        let is_on = said(self, "firewall", "ufw state").map_or_else(|| self.ufw_enabled(), |state| Ok(state == "enabled"))?;
+        let said = |firewall: &Self, kind: &str, name: &str| {
+            firewall.host.overlay.state(kind, name).and_then(Value::as_str).map(str::to_owned)
+        };
+        let is_on = said(self, "firewall", "ufw state")
+            .map_or_else(|| self.ufw_enabled(), |state| Ok(state == "enabled"))?;
         let policy = match said(self, "firewall", "ufw incoming default") {
             Some(policy) => policy,
-            None => match self.text("/etc/default/ufw")?.contains("DEFAULT_INPUT_POLICY=\"ACCEPT\"") {
-                true => "allow".into(),
-                false => "deny".into(),
-            },
+            None => {
+                match self.text("/etc/default/ufw")?.contains("DEFAULT_INPUT_POLICY=\"ACCEPT\"") {
+                    true => "allow".into(),
+                    false => "deny".into(),
+                }
+            }
         };
-        if is_on && policy != "allow" && !self.observe_ufw(std::slice::from_ref(&opening))?.iter().all(|state| state.open) {
-            let lets_in = self.planned("firewall rule").iter().any(|rule| ufw_rule_may_accept(rule, port));
+        if is_on
+            && policy != "allow"
+            && !self.observe_ufw(std::slice::from_ref(&opening))?.iter().all(|state| state.open)
+        {
+            let lets_in =
+                self.planned("firewall rule").iter().any(|rule| ufw_rule_may_accept(rule, port));
             return Ok((!lets_in).then_some(Backend::Ufw));
         }
         if said(self, "chain", "iptables -t filter INPUT policy").as_deref() == Some("DROP") {
-            let there = self.host.query(&crate::Command::new(["iptables", "-w", "-S", "INPUT"]))?.text();
+            let there =
+                self.host.query(&crate::Command::new(["iptables", "-w", "-S", "INPUT"]))?.text();
             let planned = self.planned("rule");
-            let rules = there.lines().filter_map(|line| line.strip_prefix("-A ")).map(str::to_owned);
-            let mut rules = rules.chain(planned.iter().filter_map(|rule| rule.strip_prefix("iptables -t filter ")).map(str::to_owned));
-            return Ok((!rules.any(|rule| iptables_rule_may_accept(&rule, port))).then_some(Backend::Iptables));
+            let rules =
+                there.lines().filter_map(|line| line.strip_prefix("-A ")).map(str::to_owned);
+            let mut rules = rules.chain(
+                planned
+                    .iter()
+                    .filter_map(|rule| rule.strip_prefix("iptables -t filter "))
+                    .map(str::to_owned),
+            );
+            return Ok((!rules.any(|rule| iptables_rule_may_accept(&rule, port)))
+                .then_some(Backend::Iptables));
         }
         Ok(None)
     }
 
     /// Returns the rules of a kind that this plan adds, as the plan displays them.
     fn planned(&self, kind: &str) -> Vec<String> {
-        let added = self.host.overlay.states_of(kind).filter(|(_, state)| !matches!(state, Value::Null));
+        let added =
+            self.host.overlay.states_of(kind).filter(|(_, state)| !matches!(state, Value::Null));
         added.map(|(name, _)| name.strip_suffix(" state").unwrap_or(name).to_owned()).collect()
     }
 }
@@ -49,9 +66,15 @@ fn option_value<'a>(words: &[&'a str], names: &[&str]) -> Option<&'a str> {
 /// Returns true if a list such as `22,80:90,http` includes a port. An unknown service name is
 /// assumed to match.
 fn has_port(list: &str, port: u16) -> bool {
-    let number = |name: &str| name.parse::<u16>().ok().or_else(|| service_port(&std::fs::read_to_string("/etc/services").ok()?, name));
+    let number = |name: &str| {
+        name.parse::<u16>()
+            .ok()
+            .or_else(|| service_port(&std::fs::read_to_string("/etc/services").ok()?, name))
+    };
     list.split(',').any(|part| match part.split_once(':') {
-        Some((first, last)) => number(first).zip(number(last)).is_none_or(|(first, last)| (first..=last).contains(&port)),
+        Some((first, last)) => number(first)
+            .zip(number(last))
+            .is_none_or(|(first, last)| (first..=last).contains(&port)),
         None => number(part).is_none_or(|known| known == port),
     })
 }
@@ -61,7 +84,9 @@ fn service_port(text: &str, name: &str) -> Option<u16> {
     text.lines().find_map(|line| {
         let mut words = line.split('#').next()?.split_whitespace();
         let (first, port) = (words.next()?, words.next()?);
-        (first == name || words.any(|alias| alias == name)).then(|| port.split('/').next()?.parse().ok()).flatten()
+        (first == name || words.any(|alias| alias == name))
+            .then(|| port.split('/').next()?.parse().ok())
+            .flatten()
     })
 }
 
@@ -75,12 +100,15 @@ fn ufw_rule_may_accept(rule: &str, port: u16) -> bool {
 
 fn iptables_rule_may_accept(rule: &str, port: u16) -> bool {
     let words: Vec<&str> = rule.split_whitespace().collect();
-    let is_new = option_value(&words, &["--ctstate", "--state"]).is_none_or(|states| states.contains("NEW"));
-    let is_for_it = option_value(&words, &["--dport", "--dports", "--destination-port"]).is_none_or(|list| has_port(list, port));
+    let is_new =
+        option_value(&words, &["--ctstate", "--state"]).is_none_or(|states| states.contains("NEW"));
+    let is_for_it = option_value(&words, &["--dport", "--dports", "--destination-port"])
+        .is_none_or(|list| has_port(list, port));
     let is_other = option_value(&words, &["-i"]) == Some("lo")
         || option_value(&words, &["-p"]).is_some_and(|protocol| !matches!(protocol, "tcp" | "all"));
     // A jump to a user-defined chain may accept the packet.
-    let accepts = option_value(&words, &["-j"]).is_some_and(|target| !matches!(target, "DROP" | "REJECT" | "LOG"));
+    let accepts = option_value(&words, &["-j"])
+        .is_some_and(|target| !matches!(target, "DROP" | "REJECT" | "LOG"));
     words.first() == Some(&"INPUT") && accepts && is_new && is_for_it && !is_other
 }
 
@@ -91,7 +119,10 @@ mod tests {
     #[test]
     fn services_have_ports() {
         let text = "# names\nssh\t22/tcp\t# login\nhttp\t80/tcp\twww\n";
-        assert_eq!([service_port(text, "ssh"), service_port(text, "www"), service_port(text, "login")], [Some(22), Some(80), None]);
+        assert_eq!(
+            [service_port(text, "ssh"), service_port(text, "www"), service_port(text, "login")],
+            [Some(22), Some(80), None]
+        );
     }
 
     #[test]

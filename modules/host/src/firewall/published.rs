@@ -7,33 +7,45 @@ use protocol::outcome::ModuleError;
 use std::path::Path;
 
 /// The NAT chains in which Docker, Podman and its older CNI plugins put their forwarding rules.
-const CONTAINER_NAT_CHAINS: [&str; 4] = ["DOCKER", "NETAVARK-HOSTPORT-DNAT", "NETAVARK-DN-", "CNI-"];
+const CONTAINER_NAT_CHAINS: [&str; 4] =
+    ["DOCKER", "NETAVARK-HOSTPORT-DNAT", "NETAVARK-DN-", "CNI-"];
 
 /// A hint that explains how to restrict access to a published port.
-pub const WHO_DECIDES: &str =
-    "publish the port at 127.0.0.1 only, or refuse it where containers' packets pass: for Docker that is the chain DOCKER-USER";
+pub const WHO_DECIDES: &str = "publish the port at 127.0.0.1 only, or refuse it where containers' packets pass: for Docker that is the chain DOCKER-USER";
 
 impl Host {
     /// Returns the first of these openings that a container publishes, bypassing the host's
     /// firewall.
     pub fn published(&mut self, openings: &[Opening]) -> Result<Option<String>, ModuleError> {
-        let engines = has("docker") || has("dockerd") || has("podman") || Path::new("/run/docker.sock").exists();
+        let engines = has("docker")
+            || has("dockerd")
+            || has("podman")
+            || Path::new("/run/docker.sock").exists();
         if !engines || !has("iptables") {
             return Ok(None);
         }
         let said = self.query(&Command::new(["iptables", "-w", "-t", "nat", "-S"]))?;
         let published = if said.success() { parse(&said.text()) } else { Vec::new() };
         let is_published = |opening: &&Opening| {
-            let meets = |rule: &Rule| rule.protocol == opening.protocol && rule.first <= opening.last && opening.first <= rule.last;
+            let meets = |rule: &Rule| {
+                rule.protocol == opening.protocol
+                    && rule.first <= opening.last
+                    && opening.first <= rule.last
+            };
             published.iter().any(meets)
         };
         Ok(openings.iter().find(is_published).map(ToString::to_string))
     }
 
-    /// Returns true if the chain DOCKER-USER drops or rejects anything, in which case it is unknown which published ports are reachable.
+    /// Returns true if the chain DOCKER-USER drops or rejects anything, in which case it is unknown
+    /// which published ports are reachable.
     pub fn refuses_for_containers(&mut self) -> Result<bool, ModuleError> {
         let said = self.query(&Command::new(["iptables", "-w", "-S", "DOCKER-USER"]))?;
-        Ok(said.success() && said.text().lines().any(|line| line.contains("-j DROP") || line.contains("-j REJECT")))
+        Ok(said.success()
+            && said
+                .text()
+                .lines()
+                .any(|line| line.contains("-j DROP") || line.contains("-j REJECT")))
     }
 }
 
@@ -42,16 +54,32 @@ fn parse(text: &str) -> Vec<Rule> {
     let mut rules = Vec::new();
     for line in text.lines().filter_map(|line| line.strip_prefix("-A ")) {
         let words: Vec<&str> = line.split_whitespace().collect();
-        let after = |names: &[&str]| words.iter().position(|word| names.contains(word)).and_then(|at| words.get(at + 1)).copied();
+        let after = |names: &[&str]| {
+            words
+                .iter()
+                .position(|word| names.contains(word))
+                .and_then(|at| words.get(at + 1))
+                .copied()
+        };
         let leads_on = matches!(after(&["-j"]), Some(target) if target == "DNAT" || CONTAINER_NAT_CHAINS.iter().any(|chain| target.starts_with(chain)));
-        let is_theirs = words.first().is_some_and(|chain| CONTAINER_NAT_CHAINS.iter().any(|theirs| chain.starts_with(theirs)));
+        let is_theirs = words.first().is_some_and(|chain| {
+            CONTAINER_NAT_CHAINS.iter().any(|theirs| chain.starts_with(theirs))
+        });
         // A port published on 127.0.0.1 is reachable only from this host.
         let is_far = after(&["-d"]).is_none_or(|address| !address.starts_with("127."));
-        let (Some(protocol), Some(ports)) = (after(&["-p"]), after(&["--dport", "--dports"])) else { continue };
+        let (Some(protocol), Some(ports)) = (after(&["-p"]), after(&["--dport", "--dports"]))
+        else {
+            continue;
+        };
         if leads_on && is_theirs && is_far {
             let range = |ports: &str| {
                 let (first, last) = ports.split_once(':').unwrap_or((ports, ports));
-                Some(Rule { first: first.parse().ok()?, last: last.parse().ok()?, protocol: protocol.to_string(), source: None })
+                Some(Rule {
+                    first: first.parse().ok()?,
+                    last: last.parse().ok()?,
+                    protocol: protocol.to_string(),
+                    source: None,
+                })
             };
             rules.extend(ports.split(',').filter_map(range));
         }
@@ -72,7 +100,10 @@ mod tests {
             -A NETAVARK-HOSTPORT-DNAT -p udp -m udp --dport 53 -m comment --comment \"dnat name: podman\" -j NETAVARK-DN-1D8721804F16F\n\
             -A CNI-HOSTPORT-DNAT -p tcp -m multiport --dports 81,8000:8010 -j CNI-DN-x\n\
             -A PREROUTING -p tcp -m tcp --dport 99 -j DNAT --to-destination 10.0.0.9\n";
-        let shown: Vec<_> = parse(text).iter().map(|rule| format!("{}-{}/{}", rule.first, rule.last, rule.protocol)).collect();
+        let shown: Vec<_> = parse(text)
+            .iter()
+            .map(|rule| format!("{}-{}/{}", rule.first, rule.last, rule.protocol))
+            .collect();
         assert_eq!(shown, ["8088-8088/tcp", "53-53/udp", "81-81/tcp", "8000-8010/tcp"]);
     }
 }

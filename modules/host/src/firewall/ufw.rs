@@ -14,10 +14,18 @@ impl Firewall<'_> {
         let mut text = self.text("/etc/ufw/user.rules")?;
         text.push_str(&self.text("/etc/ufw/user6.rules")?);
         let rules = parse(&text);
-        Ok(openings.iter().map(|o| o.covered(&rules)).map(|open| State { open, permanent: open }).collect())
+        Ok(openings
+            .iter()
+            .map(|o| o.covered(&rules))
+            .map(|open| State { open, permanent: open })
+            .collect())
     }
 
-    pub(super) fn change_ufw(&mut self, todo: &[(Opening, State)], open: bool) -> Result<(), ModuleError> {
+    pub(super) fn change_ufw(
+        &mut self,
+        todo: &[(Opening, State)],
+        open: bool,
+    ) -> Result<(), ModuleError> {
         for (opening, _) in todo {
             let mut argv = vec!["ufw".to_string()];
             argv.extend((!open).then(|| "delete".to_string()));
@@ -25,11 +33,23 @@ impl Firewall<'_> {
             match &opening.source {
                 None => argv.push(format!("{}/{}", opening.ports(':'), opening.protocol)),
                 Some(source) => {
-                    let words = ["proto", &opening.protocol, "from", source, "to", "any", "port", &opening.ports(':')];
+                    let words = [
+                        "proto",
+                        &opening.protocol,
+                        "from",
+                        source,
+                        "to",
+                        "any",
+                        "port",
+                        &opening.ports(':'),
+                    ];
                     argv.extend(words.iter().map(|w| w.to_string()));
                 }
             }
-            self.act(argv, &format!("ufw cannot {} {opening}", if open { "open" } else { "close" }))?;
+            self.act(
+                argv,
+                &format!("ufw cannot {} {opening}", if open { "open" } else { "close" }),
+            )?;
         }
         Ok(())
     }
@@ -43,7 +63,10 @@ fn parse(text: &str) -> Vec<Rule> {
         let Some(tuple) = line.strip_prefix("### tuple ### ") else { continue };
         let words: Vec<&str> = tuple.split_whitespace().collect();
         let [action, protocol, ports, to, _, from, ..] = words.as_slice() else { continue };
-        if !matches!(*action, "allow" | "limit") || !matches!(*to, "0.0.0.0/0" | "::/0") || words.last() == Some(&"out") {
+        if !matches!(*action, "allow" | "limit")
+            || !matches!(*to, "0.0.0.0/0" | "::/0")
+            || words.last() == Some(&"out")
+        {
             continue;
         }
         let source = match *from {
@@ -56,7 +79,12 @@ fn parse(text: &str) -> Vec<Rule> {
             let (first, last) = port.split_once(':').unwrap_or((port, port));
             let (first, last) = if *ports == "any" { ("0", "65535") } else { (first, last) };
             if let (Ok(first), Ok(last)) = (first.parse(), last.parse()) {
-                rules.push(Rule { first, last, protocol: protocol.to_string(), source: source.clone() });
+                rules.push(Rule {
+                    first,
+                    last,
+                    protocol: protocol.to_string(),
+                    source: source.clone(),
+                });
             }
         }
     }
@@ -72,10 +100,18 @@ mod tests {
         let rules = parse(
             "*filter\n### tuple ### allow tcp 22 0.0.0.0/0 any 0.0.0.0/0 in\n-A ufw-user-input -p tcp --dport 22 -j ACCEPT\n\n### tuple ### allow any 9999 0.0.0.0/0 any 10.0.0.0/8 in comment=6162\n### tuple ### deny tcp 80 0.0.0.0/0 any 0.0.0.0/0 in\n### tuple ### limit tcp 46656:46658,80 0.0.0.0/0 any 0.0.0.0/0 in\n### tuple ### allow tcp 25 ::/0 any ::/0 in\n",
         );
-        let shown: Vec<_> = rules.iter().map(|r| (r.first, r.last, r.protocol.as_str(), r.source.as_deref())).collect();
+        let shown: Vec<_> = rules
+            .iter()
+            .map(|r| (r.first, r.last, r.protocol.as_str(), r.source.as_deref()))
+            .collect();
         assert_eq!(
             shown,
-            [(22, 22, "tcp", None), (9999, 9999, "any", Some("10.0.0.0/8")), (46656, 46658, "tcp", None), (80, 80, "tcp", None)]
+            [
+                (22, 22, "tcp", None),
+                (9999, 9999, "any", Some("10.0.0.0/8")),
+                (46656, 46658, "tcp", None),
+                (80, 80, "tcp", None)
+            ]
         );
     }
 }

@@ -18,15 +18,23 @@ impl Host {
     /// # Errors
     /// Fails if the zone does not exist and no earlier task in the plan creates it.
     pub fn bring_zone(&mut self, zone: &str) -> Result<(), ModuleError> {
-        if self.remembered("firewalld zone", &format!("{zone} state")).is_some_and(|state| state != Value::Null) {
+        if self
+            .remembered("firewalld zone", &format!("{zone} state"))
+            .is_some_and(|state| state != Value::Null)
+        {
             return Ok(());
         }
-        let kept = self.query(&Command::new(["firewall-cmd", "--permanent", "--get-zones"]))?.text();
+        let kept =
+            self.query(&Command::new(["firewall-cmd", "--permanent", "--get-zones"]))?.text();
         if !kept.split_whitespace().any(|known| known == zone) {
             let failure = Failure::new(format!("firewalld has no zone `{zone}`"));
             return Err(match self.may_still_come(HostObject::Other) {
                 Some(why) => ModuleError::Unknown(format!("the zone {zone} ({why})")),
-                None => failure.hint(format!("make it first, with `zone: {zone}`, `state: present` and `permanent: true`")).into(),
+                None => failure
+                    .hint(format!(
+                        "make it first, with `zone: {zone}`, `state: present` and `permanent: true`"
+                    ))
+                    .into(),
             });
         }
         if self.is_live() {
@@ -43,11 +51,17 @@ impl Host {
         Ok(())
     }
 
-    /// Returns the `firewall-cmd` shell commands that restore the runtime-only settings after a reload of firewalld.
+    /// Returns the `firewall-cmd` shell commands that restore the runtime-only settings after a
+    /// reload of firewalld.
     pub(crate) fn until_next_start(&mut self) -> Result<Vec<String>, ModuleError> {
         let mut zones = |kept: &[&str]| -> Result<BTreeSet<Entry>, ModuleError> {
             let argv = [&["firewall-cmd"], kept, &["--list-all-zones"]].concat();
-            Ok(parse_zone_entries(&self.query(&Command::new(argv))?.require("cannot ask firewalld for its zones")?.text()))
+            Ok(parse_zone_entries(
+                &self
+                    .query(&Command::new(argv))?
+                    .require("cannot ask firewalld for its zones")?
+                    .text(),
+            ))
         };
         Ok(restore_commands(&zones(&[])?, &zones(&["--permanent"])?))
     }
@@ -77,14 +91,19 @@ fn parse_zone_entries(text: &str) -> BTreeSet<Entry> {
             kind = kinds.iter().find(|(many, _)| *many == name).map(|(_, one)| *one);
             values.extend(rest.split_whitespace());
         }
-        found.extend(kind.into_iter().flat_map(|kind| values.iter().map(move |value| (zone.to_string(), kind, value.to_string()))));
+        found.extend(kind.into_iter().flat_map(|kind| {
+            values.iter().map(move |value| (zone.to_string(), kind, value.to_string()))
+        }));
     }
     found
 }
 
-/// Returns the `firewall-cmd` commands that turn the permanent configuration `kept` into the runtime one `now`.
+/// Returns the `firewall-cmd` commands that turn the permanent configuration `kept` into the
+/// runtime one `now`.
 fn restore_commands(now: &BTreeSet<Entry>, kept: &BTreeSet<Entry>) -> Vec<String> {
-    let line = |verb: &str, (zone, kind, value): &Entry| format!("firewall-cmd --zone={zone} --{verb}-{kind}={}", quoted(value));
+    let line = |verb: &str, (zone, kind, value): &Entry| {
+        format!("firewall-cmd --zone={zone} --{verb}-{kind}={}", quoted(value))
+    };
     let added = now.difference(kept).map(|entry| line("add", entry));
     added.chain(kept.difference(now).map(|entry| line("remove", entry))).collect()
 }

@@ -17,7 +17,8 @@ pub struct Key {
 impl Key {
     /// Parses a line. Returns `None` if it has no key.
     pub fn parse(line: &str) -> Option<Key> {
-        let is_type = |w: &str| ["ssh-", "ecdsa-", "sk-ssh-", "sk-ecdsa-"].iter().any(|p| w.starts_with(p));
+        let is_type =
+            |w: &str| ["ssh-", "ecdsa-", "sk-ssh-", "sk-ecdsa-"].iter().any(|p| w.starts_with(p));
         // Options may contain quoted spaces, so check for the key type at each unquoted space.
         let mut quoted = false;
         let mut start = 0;
@@ -26,7 +27,8 @@ impl Key {
             if c.is_whitespace() && !quoted {
                 if is_type(&line[start..at]) {
                     let rest = line[at..].trim_start();
-                    let (content, comment) = rest.split_once(char::is_whitespace).unwrap_or((rest, ""));
+                    let (content, comment) =
+                        rest.split_once(char::is_whitespace).unwrap_or((rest, ""));
                     return (!content.is_empty()).then(|| Key {
                         options: line[..start].trim().to_string(),
                         kind: line[start..at].to_string(),

@@ -67,7 +67,8 @@ pub fn civil(days: i64) -> (i64, u32, u32) {
 /// Returns the number of days from the Unix epoch to 1 January of `year`.
 fn days_before(year: i64) -> i64 {
     let y = year - 1;
-    365 * (year - 1970) + (y.div_euclid(4) - 492) - (y.div_euclid(100) - 19) + (y.div_euclid(400) - 4)
+    365 * (year - 1970) + (y.div_euclid(4) - 492) - (y.div_euclid(100) - 19)
+        + (y.div_euclid(400) - 4)
 }
 
 #[cfg(test)]

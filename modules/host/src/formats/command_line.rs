@@ -28,7 +28,8 @@ const VOLATILE: [&str; 22] = [
 
 /// Splits a command line into the words that may name programs and files.
 pub fn words(line: &str) -> impl Iterator<Item = &str> {
-    line.split(|c: char| c.is_whitespace() || "\"'`;|&<>(){}$=,".contains(c)).filter(|word| !word.is_empty() && !word.starts_with('-'))
+    line.split(|c: char| c.is_whitespace() || "\"'`;|&<>(){}$=,".contains(c))
+        .filter(|word| !word.is_empty() && !word.starts_with('-'))
 }
 
 /// Returns true if a command line is likely to print different output on each run, such as the time
@@ -39,5 +40,8 @@ pub fn is_volatile(line: &str) -> bool {
 
 /// Strips a leading standard program directory, such as `/usr/bin/`, from a word.
 pub(crate) fn program_name(word: &str) -> &str {
-    ["/usr/bin/", "/usr/sbin/", "/bin/", "/sbin/"].iter().find_map(|directory| word.strip_prefix(directory)).unwrap_or(word)
+    ["/usr/bin/", "/usr/sbin/", "/bin/", "/sbin/"]
+        .iter()
+        .find_map(|directory| word.strip_prefix(directory))
+        .unwrap_or(word)
 }

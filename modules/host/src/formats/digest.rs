@@ -77,7 +77,9 @@ pub fn side_by_side(mut source: impl Read, algorithms: &[&str]) -> io::Result<Ve
     std::thread::scope(|scope| {
         let working = sums.into_iter().map(|mut sum| {
             let (give, pieces) = sync_channel::<Arc<Vec<u8>>>(4);
-            let work = move || pieces.iter().try_for_each(|piece| sum.write_all(&piece)).map(|()| sum.sum());
+            let work = move || {
+                pieces.iter().try_for_each(|piece| sum.write_all(&piece)).map(|()| sum.sum())
+            };
             (give, scope.spawn(work))
         });
         let working: Vec<_> = working.collect();
@@ -133,7 +135,10 @@ fn hasher(algorithm: &str) -> io::Result<Box<dyn Summing>> {
         CONTENT => Box::new(Naming::default()),
         _ => {
             let known = "md5, sha1, sha224, sha256, sha384, sha512, sha3_256, blake2b or the like";
-            return Err(io::Error::new(io::ErrorKind::InvalidInput, format!("there is no digest `{algorithm}`: use {known}")));
+            return Err(io::Error::new(
+                io::ErrorKind::InvalidInput,
+                format!("there is no digest `{algorithm}`: use {known}"),
+            ));
         }
     })
 }
@@ -142,7 +147,9 @@ fn hasher(algorithm: &str) -> io::Result<Box<dyn Summing>> {
 pub fn hmac_sha1(key: &[u8], message: &[u8]) -> Vec<u8> {
     const BLOCK: usize = 64;
     let key = if key.len() > BLOCK { sha1::Sha1::digest(key).to_vec() } else { key.to_vec() };
-    let pad = |with: u8| (0..BLOCK).map(|at| key.get(at).copied().unwrap_or(0) ^ with).collect::<Vec<u8>>();
+    let pad = |with: u8| {
+        (0..BLOCK).map(|at| key.get(at).copied().unwrap_or(0) ^ with).collect::<Vec<u8>>()
+    };
     let inner = sha1::Sha1::digest([pad(0x36).as_slice(), message].concat());
     sha1::Sha1::digest([pad(0x5c).as_slice(), inner.as_slice()].concat()).to_vec()
 }
@@ -155,16 +162,31 @@ mod tests {
     fn known_digests() {
         assert_eq!(hex("md5", b"x").as_deref(), Some("9dd4e461268c8034f5c8564e155c67a6"));
         assert_eq!(hex("SHA1", b"x").as_deref(), Some("11f6ad8ec52a2984abaafd7c3b516503785c2072"));
-        assert_eq!(hex("sha3_256", b"").as_deref(), Some("a7ffc6f8bf1ed76651c14756a061d662f580ff4de43b49fa82d80a4b80f8434a"));
-        assert_eq!(hex("blake2s", b"").as_deref(), Some("69217a3079908094e11121d042354a7c1f55b6482ca1a51e1b250dfd1ed0eef9"));
-        assert_eq!(hex("blake3", b"").as_deref(), Some("af1349b9f5f9a1a6a0404dea36dcc9499bcb25c9adc112b7cc9a93cae41f3262"));
+        assert_eq!(
+            hex("sha3_256", b"").as_deref(),
+            Some("a7ffc6f8bf1ed76651c14756a061d662f580ff4de43b49fa82d80a4b80f8434a")
+        );
+        assert_eq!(
+            hex("blake2s", b"").as_deref(),
+            Some("69217a3079908094e11121d042354a7c1f55b6482ca1a51e1b250dfd1ed0eef9")
+        );
+        assert_eq!(
+            hex("blake3", b"").as_deref(),
+            Some("af1349b9f5f9a1a6a0404dea36dcc9499bcb25c9adc112b7cc9a93cae41f3262")
+        );
         assert_eq!(hex("crc", b"x"), None);
         for length in [0, 1 << 20, (5 << 20) + 1] {
             let bytes: Vec<u8> = (0..length).map(|at: u32| (at >> 7) as u8).collect();
             let all = ["md5", "sha1", CONTENT];
-            assert_eq!(side_by_side(bytes.as_slice(), &all).unwrap(), of(bytes.as_slice(), &all).unwrap());
+            assert_eq!(
+                side_by_side(bytes.as_slice(), &all).unwrap(),
+                of(bytes.as_slice(), &all).unwrap()
+            );
         }
-        let keyed: String = hmac_sha1(b"Jefe", b"what do ya want for nothing?").iter().map(|byte| format!("{byte:02x}")).collect();
+        let keyed: String = hmac_sha1(b"Jefe", b"what do ya want for nothing?")
+            .iter()
+            .map(|byte| format!("{byte:02x}"))
+            .collect();
         assert_eq!(keyed, "effcdf6ae5eb2fa2d27416d5f184df9c259a7c79");
     }
 }

@@ -17,10 +17,12 @@ pub struct Key {
 }
 
 impl Key {
-    /// Returns true if `id`, with or without `0x`, matches at least the last eight hex digits of the key's or a subkey's fingerprint.
+    /// Returns true if `id`, with or without `0x`, matches at least the last eight hex digits of
+    /// the key's or a subkey's fingerprint.
     pub fn is(&self, id: &str) -> bool {
         let id = plain_id(id);
-        id.len() >= 8 && (self.fingerprint.ends_with(&id) || self.subkeys.iter().any(|s| s.ends_with(&id)))
+        id.len() >= 8
+            && (self.fingerprint.ends_with(&id) || self.subkeys.iter().any(|s| s.ends_with(&id)))
     }
 }
 
@@ -53,9 +55,14 @@ pub fn is_armored(content: &[u8]) -> bool {
 pub fn armored(packets: &[u8]) -> String {
     let encoded = |bytes: &[u8]| base64::engine::general_purpose::STANDARD.encode(bytes);
     let shift = |crc: u32, _| if crc & 0x80_0000 == 0 { crc << 1 } else { (crc << 1) ^ 0x186_4CFB };
-    let crc = packets.iter().fold(0xB7_04CE, |crc: u32, byte| (0..8).fold(crc ^ (u32::from(*byte) << 16), shift));
+    let crc = packets
+        .iter()
+        .fold(0xB7_04CE, |crc: u32, byte| (0..8).fold(crc ^ (u32::from(*byte) << 16), shift));
     let lines: String = packets.chunks(48).map(|line| encoded(line) + "\n").collect();
-    format!("-----BEGIN PGP PUBLIC KEY BLOCK-----\n\n{lines}={}\n-----END PGP PUBLIC KEY BLOCK-----\n", encoded(&crc.to_be_bytes()[1..]))
+    format!(
+        "-----BEGIN PGP PUBLIC KEY BLOCK-----\n\n{lines}={}\n-----END PGP PUBLIC KEY BLOCK-----\n",
+        encoded(&crc.to_be_bytes()[1..])
+    )
 }
 
 /// Decodes one armored block, given the text after its `BEGIN` marker.
@@ -66,7 +73,10 @@ fn dearmor(block: &str) -> Option<Vec<u8>> {
     let start = lines.iter().position(|l| !l.contains(':')).unwrap_or(0);
     let data: String = lines[start..].iter().filter(|l| !l.starts_with('=')).copied().collect();
     base64::engine::general_purpose::STANDARD
-        .decode(data.trim_end_matches('=').to_string() + &"=".repeat((4 - data.trim_end_matches('=').len() % 4) % 4))
+        .decode(
+            data.trim_end_matches('=').to_string()
+                + &"=".repeat((4 - data.trim_end_matches('=').len() % 4) % 4),
+        )
         .ok()
 }
 
@@ -119,12 +129,20 @@ impl Packet<'_> {
         } else {
             match *from.get(1)? {
                 short @ 0..=191 => (first & 63, 2, usize::from(short)),
-                high @ 192..=223 => (first & 63, 3, ((usize::from(high) - 192) << 8) + usize::from(*from.get(2)?) + 192),
+                high @ 192..=223 => (
+                    first & 63,
+                    3,
+                    ((usize::from(high) - 192) << 8) + usize::from(*from.get(2)?) + 192,
+                ),
                 255 => (first & 63, 6, number(from.get(2..6)?)),
                 _ => return None,
             }
         };
-        Some(Packet { tag, body: from.get(header..header.checked_add(size)?)?, length: header + size })
+        Some(Packet {
+            tag,
+            body: from.get(header..header.checked_add(size)?)?,
+            length: header + size,
+        })
     }
 }
 
@@ -134,12 +152,20 @@ fn fingerprint(body: &[u8]) -> Option<String> {
     match body.first()? {
         4 => {
             let length = u16::try_from(body.len()).ok()?.to_be_bytes();
-            Some(hex(&Sha1::new().chain_update([0x99]).chain_update(length).chain_update(body).finalize()))
+            Some(hex(&Sha1::new()
+                .chain_update([0x99])
+                .chain_update(length)
+                .chain_update(body)
+                .finalize()))
         }
         version @ (5 | 6) => {
             let start = if *version == 5 { 0x9a } else { 0x9b };
             let length = u32::try_from(body.len()).ok()?.to_be_bytes();
-            Some(hex(&Sha256::new().chain_update([start]).chain_update(length).chain_update(body).finalize()))
+            Some(hex(&Sha256::new()
+                .chain_update([start])
+                .chain_update(length)
+                .chain_update(body)
+                .finalize()))
         }
         _ => None,
     }
@@ -157,14 +183,20 @@ pub(crate) mod tests {
         assert_eq!(found[0].fingerprint, FINGERPRINT.trim());
         assert_eq!(found[0].subkeys.len(), 1);
         let short = &FINGERPRINT.trim()[32..];
-        assert!(found[0].is(short) && found[0].is(&format!("0x{}", short.to_lowercase())) && !found[0].is("DEADBEEF"));
+        assert!(
+            found[0].is(short)
+                && found[0].is(&format!("0x{}", short.to_lowercase()))
+                && !found[0].is("DEADBEEF")
+        );
         assert_eq!(keys(&found[0].packets).expect("binary"), found);
         assert!(is_armored(ARMORED.as_bytes()) && !is_armored(&found[0].packets));
     }
 
     #[test]
     fn refuses_what_is_no_key() {
-        for content in [&b"xx"[..], b"", b"-----BEGIN PGP PUBLIC KEY BLOCK-----\n\n!!!\n-----END", b"<html>"] {
+        for content in
+            [&b"xx"[..], b"", b"-----BEGIN PGP PUBLIC KEY BLOCK-----\n\n!!!\n-----END", b"<html>"]
+        {
             assert_eq!(keys(content), None);
         }
     }

@@ -43,7 +43,12 @@ pub fn parse_group(text: &str) -> Vec<GroupEntry> {
     let entry = |line: &str| {
         let f: Vec<&str> = line.split(':').collect();
         let [name, _, gid, members] = f.as_slice() else { return None };
-        let members = members.split(',').map(str::trim).filter(|m| !m.is_empty()).map(str::to_string).collect();
+        let members = members
+            .split(',')
+            .map(str::trim)
+            .filter(|m| !m.is_empty())
+            .map(str::to_string)
+            .collect();
         Some(GroupEntry { name: name.to_string(), gid: gid.parse().ok()?, members })
     };
     text.lines().filter_map(entry).collect()

@@ -53,11 +53,16 @@ pub(crate) mod map {
     use super::{Deserialize, Deserializer, Own, PathBuf, Serialize, Serializer};
     use std::collections::BTreeMap;
 
-    pub(crate) fn serialize<V: Serialize, S: Serializer>(map: &BTreeMap<PathBuf, V>, serializer: S) -> Result<S::Ok, S::Error> {
+    pub(crate) fn serialize<V: Serialize, S: Serializer>(
+        map: &BTreeMap<PathBuf, V>,
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
         serializer.collect_map(map.iter().map(|(path, value)| (Own(path.as_path()), value)))
     }
 
-    pub(crate) fn deserialize<'de, V: Deserialize<'de>, D: Deserializer<'de>>(deserializer: D) -> Result<BTreeMap<PathBuf, V>, D::Error> {
+    pub(crate) fn deserialize<'de, V: Deserialize<'de>, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<BTreeMap<PathBuf, V>, D::Error> {
         let map = BTreeMap::<Own<PathBuf>, V>::deserialize(deserializer)?;
         Ok(map.into_iter().map(|(path, value)| (path.0, value)).collect())
     }
@@ -68,11 +73,19 @@ pub(crate) mod set {
     use super::{Deserialize, Deserializer, Own, PathBuf, Serializer};
     use std::collections::BTreeSet;
 
-    pub(crate) fn serialize<S: Serializer>(set: &BTreeSet<PathBuf>, serializer: S) -> Result<S::Ok, S::Error> {
+    pub(crate) fn serialize<S: Serializer>(
+        set: &BTreeSet<PathBuf>,
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
         serializer.collect_seq(set.iter().map(|path| Own(path.as_path())))
     }
 
-    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<BTreeSet<PathBuf>, D::Error> {
-        Ok(BTreeSet::<Own<PathBuf>>::deserialize(deserializer)?.into_iter().map(|path| path.0).collect())
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<BTreeSet<PathBuf>, D::Error> {
+        Ok(BTreeSet::<Own<PathBuf>>::deserialize(deserializer)?
+            .into_iter()
+            .map(|path| path.0)
+            .collect())
     }
 }

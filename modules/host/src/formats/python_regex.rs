@@ -19,9 +19,11 @@ pub type Captures<'t> = fancy_regex::Captures<'t, str>;
 #[derive(Debug)]
 pub struct Pattern {
     regex: Regex,
-    /// Whether a match must begin where the search begins. Wrapping the pattern in `\A(?:…)` instead would make a final `$` backtrack.
+    /// Whether a match must begin where the search begins. Wrapping the pattern in `\A(?:…)`
+    /// instead would make a final `$` backtrack.
     is_anchored: bool,
-    /// The same pattern without its empty matches, or `None` if it has no others. Compiled after the first empty match.
+    /// The same pattern without its empty matches, or `None` if it has no others. Compiled after
+    /// the first empty match.
     non_empty: OnceLock<Result<Option<Box<Regex>>, String>>,
 }
 
@@ -62,9 +64,12 @@ impl Pattern {
     }
 
     fn compile(source: &str, flags: Flags, prefix: &str, suffix: &str) -> Result<Pattern, String> {
-        let build = |translated: String| builder(&[prefix, &translated, suffix].concat()).build().map_err(|e| e.to_string());
+        let build = |translated: String| {
+            builder(&[prefix, &translated, suffix].concat()).build().map_err(|e| e.to_string())
+        };
         let regex = translate::translate(source, flags).and_then(build);
-        let regex = regex.map_err(|reason| format!("{source:?} is not a regular expression: {reason}"))?;
+        let regex =
+            regex.map_err(|reason| format!("{source:?} is not a regular expression: {reason}"))?;
         Ok(Pattern { regex, is_anchored: false, non_empty: OnceLock::new() })
     }
 
@@ -80,7 +85,10 @@ impl Pattern {
     /// Fails if the search exceeds the backtracking limit.
     pub fn is_match(&self, text: &str) -> Result<bool, String> {
         // fancy-regex 0.20 ignores `anchored` in `is_match_input`.
-        self.regex.find_input(RegexInput::new(text).anchored(self.is_anchored)).map(|found| found.is_some()).map_err(|e| e.to_string())
+        self.regex
+            .find_input(RegexInput::new(text).anchored(self.is_anchored))
+            .map(|found| found.is_some())
+            .map_err(|e| e.to_string())
     }
 
     /// Returns the first match in `text` with its groups. A search that exceeds the backtracking
@@ -89,19 +97,30 @@ impl Pattern {
         self.matches(text).next()?.ok()
     }
 
-    /// Iterates over the matches like `re.finditer`. The iterator ends with an error if a search exceeds the backtracking limit.
+    /// Iterates over the matches like `re.finditer`. The iterator ends with an error if a search
+    /// exceeds the backtracking limit.
     pub fn matches<'t>(&self, text: &'t str) -> impl Iterator<Item = Result<Captures<'t>, String>> {
         let mut cursor = Some((0, false));
         std::iter::from_fn(move || {
             let (position, follows_empty) = cursor.take()?;
             let found = self.next_match(text, position, follows_empty).transpose()?;
-            cursor = found.as_ref().ok().and_then(|captures| captures.get(0)).map(|whole| (whole.end(), whole.range().is_empty()));
+            cursor = found
+                .as_ref()
+                .ok()
+                .and_then(|captures| captures.get(0))
+                .map(|whole| (whole.end(), whole.range().is_empty()));
             Some(found)
         })
     }
 
-    /// Finds the first match from `position`. After an empty match, only a longer match may start at the same position.
-    fn next_match<'t>(&self, text: &'t str, mut position: usize, follows_empty: bool) -> Result<Option<Captures<'t>>, String> {
+    /// Finds the first match from `position`. After an empty match, only a longer match may start
+    /// at the same position.
+    fn next_match<'t>(
+        &self,
+        text: &'t str,
+        mut position: usize,
+        follows_empty: bool,
+    ) -> Result<Option<Captures<'t>>, String> {
         if follows_empty {
             let Some(next) = text[position..].chars().next() else { return Ok(None) };
             let here = RegexInput::new(text).from_pos(position).anchored(true);
@@ -112,14 +131,22 @@ impl Pattern {
             }
             position += next.len_utf8();
         }
-        self.regex.captures_input(RegexInput::new(text).from_pos(position).anchored(self.is_anchored)).map_err(|e| e.to_string())
+        self.regex
+            .captures_input(RegexInput::new(text).from_pos(position).anchored(self.is_anchored))
+            .map_err(|e| e.to_string())
     }
 
     fn non_empty(&self) -> Result<Option<&Regex>, String> {
-        let compiled = self.non_empty.get_or_init(|| match builder(self.regex.as_str()).find_not_empty(true).build() {
-            Ok(regex) => Ok(Some(Box::new(regex))),
-            Err(fancy_regex::Error::CompileError(error)) if matches!(*error, CompileError::PatternCanNeverMatch) => Ok(None),
-            Err(error) => Err(error.to_string()),
+        let compiled = self.non_empty.get_or_init(|| {
+            match builder(self.regex.as_str()).find_not_empty(true).build() {
+                Ok(regex) => Ok(Some(Box::new(regex))),
+                Err(fancy_regex::Error::CompileError(error))
+                    if matches!(*error, CompileError::PatternCanNeverMatch) =>
+                {
+                    Ok(None)
+                }
+                Err(error) => Err(error.to_string()),
+            }
         });
         compiled.as_ref().map(Option::as_deref).map_err(String::clone)
     }
@@ -134,11 +161,18 @@ impl Pattern {
         self.replace(text, template, usize::MAX, usize::MAX)
     }
 
-    /// Replaces the first `max_count` matches. Stops early once the result is longer than `max_bytes`, which the caller must check.
+    /// Replaces the first `max_count` matches. Stops early once the result is longer than
+    /// `max_bytes`, which the caller must check.
     ///
     /// # Errors
     /// As for [`Pattern::replace_all`].
-    pub fn replace(&self, text: &str, template: &str, max_count: usize, max_bytes: usize) -> Result<(String, usize), String> {
+    pub fn replace(
+        &self,
+        text: &str,
+        template: &str,
+        max_count: usize,
+        max_bytes: usize,
+    ) -> Result<(String, usize), String> {
         let replacement = self.replacement(template)?;
         let (mut out, mut copied, mut count) = (String::with_capacity(text.len()), 0, 0);
         for captures in self.matches(text).take(max_count) {
@@ -161,7 +195,9 @@ impl Pattern {
     }
 
     fn replacement(&self, template: &str) -> Result<Replacement, String> {
-        Replacement::parse(template, self.regex.captures_len(), &|name| self.regex.capture_names().position(|own| own == Some(name)))
+        Replacement::parse(template, self.regex.captures_len(), &|name| {
+            self.regex.capture_names().position(|own| own == Some(name))
+        })
     }
 
     /// Returns the names of the named groups.
@@ -193,7 +229,10 @@ fn control_character(letter: char) -> Option<char> {
 
 /// Parses up to three leading octal digits, and returns their value and how many there are.
 fn octal(text: &str) -> (u32, usize) {
-    text.chars().take(3).map_while(|c| c.to_digit(8)).fold((0, 0), |(value, length), digit| (value * 8 + digit, length + 1))
+    text.chars()
+        .take(3)
+        .map_while(|c| c.to_digit(8))
+        .fold((0, 0), |(value, length), digit| (value * 8 + digit, length + 1))
 }
 
 #[cfg(test)]
@@ -226,9 +265,26 @@ mod tests {
             ("^a(?i)B", "Ab", true),
             (r"^\w{1,255}$", "name", true),
         ] {
-            assert_eq!(Pattern::new(pattern, Flags::default()).unwrap().found(text), found, "{pattern} in {text:?}");
+            assert_eq!(
+                Pattern::new(pattern, Flags::default()).unwrap().found(text),
+                found,
+                "{pattern} in {text:?}"
+            );
         }
-        for invalid in ["(", ")", "[a", "a**", "^*", r"\q", r"\1", "[b-a]", "a{2,1}", "(?(1)a)", "(?P<n>a)(?P<n>b)", "\\"] {
+        for invalid in [
+            "(",
+            ")",
+            "[a",
+            "a**",
+            "^*",
+            r"\q",
+            r"\1",
+            "[b-a]",
+            "a{2,1}",
+            "(?(1)a)",
+            "(?P<n>a)(?P<n>b)",
+            "\\",
+        ] {
             assert!(Pattern::new(invalid, Flags::default()).is_err(), "{invalid}");
         }
         assert!(Pattern::new("(?m)^b$", Flags::default()).unwrap().found("a\nb\nc"));
@@ -245,14 +301,20 @@ mod tests {
     #[test]
     fn fills_replacements() {
         let pattern = Pattern::new("(?P<k>[a-z]+)=([0-9]*)", Flags::default()).unwrap();
-        assert_eq!(pattern.replace_all("a=1 b=", r"\2:\g<k>\n").unwrap(), ("1:a\n :b\n".to_string(), 2));
+        assert_eq!(
+            pattern.replace_all("a=1 b=", r"\2:\g<k>\n").unwrap(),
+            ("1:a\n :b\n".to_string(), 2)
+        );
         assert!(pattern.replace_all("a=1", r"\3").is_err());
         assert!(pattern.replace_all("no match", r"\g<x>").is_err());
         let anything = Pattern::new(".*", Flags { multiline: true, ..Flags::default() }).unwrap();
         assert_eq!(anything.replace_all("a\nb", "x").unwrap(), ("xx\nxx".to_string(), 4));
         assert!(pattern.replace_all("a=1", r"\q").is_err());
         let optional = Pattern::new("(?P<comment>#)?(a)", Flags::default()).unwrap();
-        assert_eq!(optional.expand(&optional.search("a").unwrap(), r"\g<comment>\2\101").unwrap(), "aA");
+        assert_eq!(
+            optional.expand(&optional.search("a").unwrap(), r"\g<comment>\2\101").unwrap(),
+            "aA"
+        );
         let lazy = Pattern::new("a*?", Flags::default()).unwrap();
         assert_eq!(lazy.replace_all("a", "-").unwrap(), ("---".to_string(), 3));
     }

@@ -1,6 +1,9 @@
-//! Compares paths and parts with their recorded state. In a plan, the planned changes count as made.
+//! Compares paths and parts with their recorded state. In a plan, the planned changes count as
+//! made.
 
-use super::model::{Aspects, CRONTAB, Content, Deployment, Entry, Profile, ResourceId, TaskRecord, digest};
+use super::model::{
+    Aspects, CRONTAB, Content, Deployment, Entry, Profile, ResourceId, TaskRecord, digest,
+};
 use super::parts::PartIndex;
 use super::secret_names::MASK;
 use super::tracker::mark;
@@ -23,33 +26,56 @@ use std::path::Path;
 /// is no longer a directory.
 pub(super) fn stat(host: &mut Host, path: &Path) -> Result<Option<Stat>, ModuleError> {
     host.files().look(path).or_else(|error| {
-        let is_below_file = path.ancestors().skip(1).any(|parent| std::fs::metadata(parent).is_ok_and(|parent| !parent.is_dir()));
+        let is_below_file = path
+            .ancestors()
+            .skip(1)
+            .any(|parent| std::fs::metadata(parent).is_ok_and(|parent| !parent.is_dir()));
         if is_below_file { Ok(None) } else { Err(error) }
     })
 }
 
 pub(super) fn link_target(stat: &Stat) -> String {
-    stat.target.as_ref().map(|target| encoding::lossless(target.as_os_str().as_encoded_bytes())).unwrap_or_default()
+    stat.target
+        .as_ref()
+        .map(|target| encoding::lossless(target.as_os_str().as_encoded_bytes()))
+        .unwrap_or_default()
 }
 
 /// Returns true if a file or link still has the recorded content.
-pub(super) fn has_content(host: &mut Host, path: &Path, stat: &Stat, content: &Content) -> Result<bool, ModuleError> {
+pub(super) fn has_content(
+    host: &mut Host,
+    path: &Path,
+    stat: &Stat,
+    content: &Content,
+) -> Result<bool, ModuleError> {
     if stat.kind == FileKind::Link {
         return Ok(content.is_text(&link_target(stat)));
     }
     match &content.digest {
-        Some(recorded) => Ok(host.files().digest(path, file_digest::CONTENT)?.as_ref() == Some(recorded)),
-        None => Ok(content.mark.is_some() && content.mark == mark(path) && matches!(host.overlay.say(path), OverlayEntry::Nothing)),
+        Some(recorded) => {
+            Ok(host.files().digest(path, file_digest::CONTENT)?.as_ref() == Some(recorded))
+        }
+        None => Ok(content.mark.is_some()
+            && content.mark == mark(path)
+            && matches!(host.overlay.say(path), OverlayEntry::Nothing)),
     }
 }
 
-/// Returns the real name of an account or a crontab's owner, even if the ledger has masked it. `None` if the account is gone.
-pub(super) fn account_name(host: &mut Host, id: &ResourceId, recorded_name: &str) -> Result<Option<String>, ModuleError> {
+/// Returns the real name of an account or a crontab's owner, even if the ledger has masked it.
+/// `None` if the account is gone.
+pub(super) fn account_name(
+    host: &mut Host,
+    id: &ResourceId,
+    recorded_name: &str,
+) -> Result<Option<String>, ModuleError> {
     let ResourceId::Named { kind, key } = id else { return Ok(None) };
     let name = if digest(recorded_name) == *key {
         Some(recorded_name.to_owned())
     } else {
-        let text = host.files().read_now(Path::new(if kind == "group" { "/etc/group" } else { "/etc/passwd" }))?.unwrap_or_default();
+        let text = host
+            .files()
+            .read_now(Path::new(if kind == "group" { "/etc/group" } else { "/etc/passwd" }))?
+            .unwrap_or_default();
         let text = String::from_utf8_lossy(&text);
         let names: Vec<String> = if kind == "group" {
             parse_group(&text).into_iter().map(|group| group.name).collect()
@@ -70,14 +96,19 @@ pub(super) fn account_name(host: &mut Host, id: &ResourceId, recorded_name: &str
 pub(super) fn profile(host: &mut Host, user: &str) -> Result<Option<Profile>, ModuleError> {
     Ok(host.accounts().user(user)?.map(|user| {
         let entry = &user.entry;
-        let fields = digest(format!("{}:{}:{}:{}", entry.uid, entry.home, entry.shell, entry.comment));
+        let fields =
+            digest(format!("{}:{}:{}:{}", entry.uid, entry.home, entry.shell, entry.comment));
         Profile { fields, groups: user.groups.iter().map(digest).collect() }
     }))
 }
 
 /// Returns the crontab that a container represents, addressed as in its task. `None` if its user no
 /// longer exists.
-pub(super) fn crontab(host: &mut Host, id: &ResourceId, recorded_name: &str) -> Result<Option<Crontab>, ModuleError> {
+pub(super) fn crontab(
+    host: &mut Host,
+    id: &ResourceId,
+    recorded_name: &str,
+) -> Result<Option<Crontab>, ModuleError> {
     if recorded_name == Crontab::name(None) {
         return Ok(Some(Crontab::User(None)));
     }
@@ -85,13 +116,20 @@ pub(super) fn crontab(host: &mut Host, id: &ResourceId, recorded_name: &str) -> 
 }
 
 /// Reads a file or crontab that holds parts. `None` if it does not exist.
-pub(super) fn read_container(host: &mut Host, id: &ResourceId, recorded_name: &str) -> Result<Option<PartIndex>, ModuleError> {
+pub(super) fn read_container(
+    host: &mut Host,
+    id: &ResourceId,
+    recorded_name: &str,
+) -> Result<Option<PartIndex>, ModuleError> {
     let text = match id.path() {
         Some(path) if stat(host, &path)?.is_some_and(|stat| stat.kind != FileKind::Directory) => {
             host.files().read_now(&path)?.map(|bytes| encoding::lossless(&bytes))
         }
         Some(_) => None,
-        None => crontab(host, id, recorded_name)?.map(|crontab| host.crontab(&crontab)).transpose()?.filter(|text| !text.is_empty()),
+        None => crontab(host, id, recorded_name)?
+            .map(|crontab| host.crontab(&crontab))
+            .transpose()?
+            .filter(|text| !text.is_empty()),
     };
     Ok(text.as_deref().map(PartIndex::new))
 }
@@ -114,41 +152,75 @@ impl FoundPart<'_> {
 
 impl Containers {
     /// Looks for a part. Returns `None` if its container does not exist.
-    pub(super) fn find(&mut self, host: &mut Host, deployment: &Deployment, id: &ResourceId) -> Result<Option<FoundPart<'_>>, ModuleError> {
+    pub(super) fn find(
+        &mut self,
+        host: &mut Host,
+        deployment: &Deployment,
+        id: &ResourceId,
+    ) -> Result<Option<FoundPart<'_>>, ModuleError> {
         let ResourceId::Part { container, kind, key } = id else { return Ok(None) };
         if !self.0.contains_key(container) {
             let name = deployment.resources.get(&**container).map_or("", |entry| &entry.name);
             self.0.insert((**container).clone(), read_container(host, container, name)?);
         }
-        Ok(self.0.get_mut(container).and_then(Option::as_mut).map(|index| FoundPart { ranges: index.find(kind, key), container: index }))
+        Ok(self
+            .0
+            .get_mut(container)
+            .and_then(Option::as_mut)
+            .map(|index| FoundPart { ranges: index.find(kind, key), container: index }))
     }
 
     /// Returns false if a resource is certainly gone.
-    pub(super) fn may_exist(&mut self, host: &mut Host, deployment: &Deployment, id: &ResourceId, entry: &Entry) -> bool {
+    pub(super) fn may_exist(
+        &mut self,
+        host: &mut Host,
+        deployment: &Deployment,
+        id: &ResourceId,
+        entry: &Entry,
+    ) -> bool {
         let exists = match id {
-            ResourceId::Path(path) => stat(host, &super::model::to_path(path)).map(|stat| stat.is_some()),
-            ResourceId::Part { .. } => self.find(host, deployment, id).map(|found| found.is_some_and(|found| !found.ranges.is_empty())),
+            ResourceId::Path(path) => {
+                stat(host, &super::model::to_path(path)).map(|stat| stat.is_some())
+            }
+            ResourceId::Part { .. } => self
+                .find(host, deployment, id)
+                .map(|found| found.is_some_and(|found| !found.ranges.is_empty())),
             ResourceId::Named { kind, .. } if kind == "user" || kind == "group" => {
                 account_name(host, id, &entry.name).map(|name| name.is_some())
             }
-            ResourceId::Named { kind, .. } if kind == CRONTAB => read_container(host, id, &entry.name).map(|text| text.is_some()),
+            ResourceId::Named { kind, .. } if kind == CRONTAB => {
+                read_container(host, id, &entry.name).map(|text| text.is_some())
+            }
             ResourceId::Named { .. } => Ok(true),
         };
         exists.unwrap_or(true)
     }
 
-    /// Returns the change to its container that would restore a part, if the part differs from its record.
+    /// Returns the change to its container that would restore a part, if the part differs from its
+    /// record.
     pub(super) fn part_difference(
         &mut self,
         host: &mut Host,
         deployment: &Deployment,
         id: &ResourceId,
     ) -> Result<Option<Change>, ModuleError> {
-        let Some((container_id, entry)) = id.container().zip(deployment.resources.get(id)) else { return Ok(None) };
-        let Some((container, recorded)) = deployment.resources.get(container_id).zip(entry.content.as_ref()) else { return Ok(None) };
-        let is_secret = entry.secret || container.secret || container_id.path().is_some_and(|path| host.holds_secret(&path));
+        let Some((container_id, entry)) = id.container().zip(deployment.resources.get(id)) else {
+            return Ok(None);
+        };
+        let Some((container, recorded)) =
+            deployment.resources.get(container_id).zip(entry.content.as_ref())
+        else {
+            return Ok(None);
+        };
+        let is_secret = entry.secret
+            || container.secret
+            || container_id.path().is_some_and(|path| host.holds_secret(&path));
         let Some(found) = self.find(host, deployment, id)? else {
-            return Ok(Some(Change::new(Action::Create, &container.kind, &*container.name).field("state", "absent", &*container.kind)));
+            return Ok(Some(Change::new(Action::Create, &container.kind, &*container.name).field(
+                "state",
+                "absent",
+                &*container.kind,
+            )));
         };
         let text = found.text();
         if text.as_ref().is_some_and(|text| recorded.is_text(text)) {
@@ -158,9 +230,17 @@ impl Containers {
         Ok(Some(match recorded.text.as_ref().filter(|_| !is_secret) {
             Some(text) => {
                 let shown = |text: String| shown_bytes(&encoding::restored(&text), false);
-                change.field("content", shown(found.container.whole()), shown(found.container.with_part(&found.ranges, Some(text))))
+                change.field(
+                    "content",
+                    shown(found.container.whole()),
+                    shown(found.container.with_part(&found.ranges, Some(text))),
+                )
             }
-            None => change.field(&entry.kind, if text.is_some() { "(changed)" } else { "(missing)" }, AS_DECLARED),
+            None => change.field(
+                &entry.kind,
+                if text.is_some() { "(changed)" } else { "(missing)" },
+                AS_DECLARED,
+            ),
         }))
     }
 }
@@ -177,12 +257,26 @@ pub(super) fn path_difference(
     let change = |action, kind: &str| Change::new(action, kind, &*entry.name);
     let found = match stat(host, path)? {
         None if entry.absent => return Ok(None),
-        None => return Ok(Some(change(Action::Create, &entry.kind).field("state", "absent", &*entry.kind))),
+        None => {
+            return Ok(Some(change(Action::Create, &entry.kind).field(
+                "state",
+                "absent",
+                &*entry.kind,
+            )));
+        }
         Some(found) if entry.absent => {
-            return Ok(Some(change(Action::Delete, found.kind.word()).field("state", found.kind.word(), "absent")));
+            return Ok(Some(change(Action::Delete, found.kind.word()).field(
+                "state",
+                found.kind.word(),
+                "absent",
+            )));
         }
         Some(found) if found.kind.word() != entry.kind => {
-            return Ok(Some(change(Action::Update, &entry.kind).field("state", found.kind.word(), &*entry.kind)));
+            return Ok(Some(change(Action::Update, &entry.kind).field(
+                "state",
+                found.kind.word(),
+                &*entry.kind,
+            )));
         }
         Some(found) => found,
     };
@@ -203,22 +297,39 @@ pub(super) fn path_difference(
             change = change.field("mode", mode_text(found.mode), mode_text(recorded.mode));
         }
         if aspects.owner && found.uid != recorded.uid {
-            change = change.field("owner", host.names().user_name(found.uid)?, host.names().user_name(recorded.uid)?);
+            change = change.field(
+                "owner",
+                host.names().user_name(found.uid)?,
+                host.names().user_name(recorded.uid)?,
+            );
         }
         if aspects.group && found.gid != recorded.gid {
-            change = change.field("group", host.names().group_name(found.gid)?, host.names().group_name(recorded.gid)?);
+            change = change.field(
+                "group",
+                host.names().group_name(found.gid)?,
+                host.names().group_name(recorded.gid)?,
+            );
         }
     }
     Ok((!change.fields.is_empty()).then_some(change))
 }
 
-/// Returns a file's current and recorded content. The ledger has the text only if it is the task's `content` argument.
-fn shown_content(host: &mut Host, path: &Path, task: &TaskRecord) -> Result<(Value, Value), ModuleError> {
+/// Returns a file's current and recorded content. The ledger has the text only if it is the task's
+/// `content` argument.
+fn shown_content(
+    host: &mut Host,
+    path: &Path,
+    task: &TaskRecord,
+) -> Result<(Value, Value), ModuleError> {
     // If a later task has edited the file, the text is only what this task declares.
-    let declared = task.argument("content").filter(|_| task.module == "copy").map(encoding::restored);
-    let is_small = stat(host, path)?.is_some_and(|stat| stat.size <= crate::files::content::wanted::SHOWN);
+    let declared =
+        task.argument("content").filter(|_| task.module == "copy").map(encoding::restored);
+    let is_small =
+        stat(host, path)?.is_some_and(|stat| stat.size <= crate::files::content::wanted::SHOWN);
     Ok(match declared.filter(|_| is_small && !host.holds_secret(path)) {
-        Some(declared) if let Some(now) = host.files().read_now(path)?.filter(|now| *now != declared) => {
+        Some(declared)
+            if let Some(now) = host.files().read_now(path)?.filter(|now| *now != declared) =>
+        {
             (shown_bytes(&now, false), shown_bytes(&declared, false))
         }
         _ => ("(changed)".into(), AS_DECLARED.into()),

@@ -23,7 +23,12 @@ fn pattern(task: &TaskRecord) -> Option<&str> {
 
 impl<'a> Claims<'a> {
     fn new(deployment: &'a Deployment) -> Claims<'a> {
-        let mut claims = Claims { deployment, named: HashMap::new(), patterns: HashSet::new(), identities: HashSet::new() };
+        let mut claims = Claims {
+            deployment,
+            named: HashMap::new(),
+            patterns: HashSet::new(),
+            identities: HashSet::new(),
+        };
         for task in deployment.declared_tasks() {
             claims.identities.extend(task.args.is_some().then_some(task.identity.as_str()));
             for claim in &task.claims {
@@ -37,17 +42,26 @@ impl<'a> Claims<'a> {
     }
 
     fn owns_content(&self, id: &ResourceId) -> bool {
-        self.named.get(id).is_some_and(|aspects| aspects.content || self.deployment.resources.get(id).is_some_and(|entry| entry.absent))
+        self.named.get(id).is_some_and(|aspects| {
+            aspects.content || self.deployment.resources.get(id).is_some_and(|entry| entry.absent)
+        })
     }
 
-    /// Returns true if the other project's `task` and this deployment can disagree about a resource.
+    /// Returns true if the other project's `task` and this deployment can disagree about a
+    /// resource.
     fn contest(&self, task: &TaskRecord, id: &ResourceId) -> bool {
         let file = id.container().unwrap_or(id);
-        let selects_same_line = pattern(task).is_some_and(|pattern| self.patterns.contains(&(file, pattern)));
+        let selects_same_line =
+            pattern(task).is_some_and(|pattern| self.patterns.contains(&(file, pattern)));
         let owns_our_file =
-            task.claims.iter().any(|claim| claim.id == *id && claim.aspects.content) && self.deployment.resources.contains_key(id);
-        let is_crontab = matches!(id, ResourceId::Named { kind, .. } if kind == super::model::CRONTAB);
-        self.named.contains_key(id) && !is_crontab || self.owns_content(file) || selects_same_line || owns_our_file
+            task.claims.iter().any(|claim| claim.id == *id && claim.aspects.content)
+                && self.deployment.resources.contains_key(id);
+        let is_crontab =
+            matches!(id, ResourceId::Named { kind, .. } if kind == super::model::CRONTAB);
+        self.named.contains_key(id) && !is_crontab
+            || self.owns_content(file)
+            || selects_same_line
+            || owns_our_file
     }
 
     /// Returns true if this deployment declares an attribute that `change` affects.
@@ -60,19 +74,35 @@ impl<'a> Claims<'a> {
 }
 
 /// Returns the other projects' tasks that may conflict with `own`.
-fn contesting<'a>(ledger: &'a Ledger, own: &'a Claims<'a>) -> impl Iterator<Item = (&'a Deployment, Vec<&'a TaskRecord>)> {
+fn contesting<'a>(
+    ledger: &'a Ledger,
+    own: &'a Claims<'a>,
+) -> impl Iterator<Item = (&'a Deployment, Vec<&'a TaskRecord>)> {
     let others = ledger.deployments.iter().filter(|other| other.project != own.deployment.project);
-    let contests =
-        |task: &&TaskRecord| !own.identities.contains(&*task.identity) && task.claims.iter().any(|claim| own.contest(task, &claim.id));
-    others.map(move |other| (other, other.declared_tasks().filter(contests).collect::<Vec<_>>())).filter(|(_, tasks)| !tasks.is_empty())
+    let contests = |task: &&TaskRecord| {
+        !own.identities.contains(&*task.identity)
+            && task.claims.iter().any(|claim| own.contest(task, &claim.id))
+    };
+    others
+        .map(move |other| (other, other.declared_tasks().filter(contests).collect::<Vec<_>>()))
+        .filter(|(_, tasks)| !tasks.is_empty())
 }
 
 fn warning(kind: &str, name: &str, other: &Deployment, task: &TaskRecord) -> String {
-    format!("{kind} {name} is declared differently by the project {} (task `{}`, {})", other.project, task.name, task.place)
+    format!(
+        "{kind} {name} is declared differently by the project {} (task `{}`, {})",
+        other.project, task.name, task.place
+    )
 }
 
-/// Returns a warning for each resource that the current run leaves, or would leave, different from another project's record.
-pub(super) fn with_run(host: &mut Host, modules: RunModule<'_>, ledger: &Ledger, deployment: &Deployment) -> Vec<String> {
+/// Returns a warning for each resource that the current run leaves, or would leave, different from
+/// another project's record.
+pub(super) fn with_run(
+    host: &mut Host,
+    modules: RunModule<'_>,
+    ledger: &Ledger,
+    deployment: &Deployment,
+) -> Vec<String> {
     if ledger.deployments.iter().all(|other| other.project == deployment.project) {
         return Vec::new();
     }
@@ -81,14 +111,19 @@ pub(super) fn with_run(host: &mut Host, modules: RunModule<'_>, ledger: &Ledger,
         let mut checker = Checker::new(other);
         for task in tasks {
             let differences = checker.check(host, modules, task).differences;
-            let conflicts = differences.iter().filter(|(id, change)| own.contest(task, id) && own.declares(id, change));
-            warnings.extend(conflicts.map(|(_, change)| warning(&change.kind, &change.name, other, task)));
+            let conflicts = differences
+                .iter()
+                .filter(|(id, change)| own.contest(task, id) && own.declares(id, change));
+            warnings.extend(
+                conflicts.map(|(_, change)| warning(&change.kind, &change.name, other, task)),
+            );
         }
     }
     warnings.into_iter().collect()
 }
 
-/// Returns a warning for each `drifted` resource that is in the state which another project declares.
+/// Returns a warning for each `drifted` resource that is in the state which another project
+/// declares.
 pub(super) fn behind_drift(
     host: &mut Host,
     modules: RunModule<'_>,
@@ -99,19 +134,28 @@ pub(super) fn behind_drift(
     if drifted.is_empty() {
         return Vec::new();
     }
-    let files: HashSet<&ResourceId> = drifted.iter().map(|id| id.container().unwrap_or(id)).collect();
+    let files: HashSet<&ResourceId> =
+        drifted.iter().map(|id| id.container().unwrap_or(id)).collect();
     let (own, mut warnings) = (Claims::new(deployment), IndexSet::new());
     for (other, tasks) in contesting(ledger, &own) {
         for task in tasks {
-            let shared = task.claims.iter().map(|claim| &claim.id).filter(|id| own.contest(task, id));
-            let shared: Vec<&ResourceId> = shared.map(|id| id.container().unwrap_or(id)).filter(|id| files.contains(id)).collect();
+            let shared =
+                task.claims.iter().map(|claim| &claim.id).filter(|id| own.contest(task, id));
+            let shared: Vec<&ResourceId> = shared
+                .map(|id| id.container().unwrap_or(id))
+                .filter(|id| files.contains(id))
+                .collect();
             if shared.is_empty() {
                 continue;
             }
             let differences = Checker::new(other).check(host, modules, task).differences;
-            let satisfied = shared.into_iter().filter(|id| !differences.iter().any(|(own, _)| own.container().unwrap_or(own) == *id));
+            let satisfied = shared.into_iter().filter(|id| {
+                !differences.iter().any(|(own, _)| own.container().unwrap_or(own) == *id)
+            });
             warnings.extend(
-                satisfied.filter_map(|id| deployment.resources.get(id)).map(|entry| warning(&entry.kind, &entry.name, other, task)),
+                satisfied
+                    .filter_map(|id| deployment.resources.get(id))
+                    .map(|entry| warning(&entry.kind, &entry.name, other, task)),
             );
         }
     }

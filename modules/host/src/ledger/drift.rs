@@ -2,7 +2,9 @@
 
 use super::compare::{self, Containers};
 use super::conflicts;
-use super::model::{Aspects, Check, Deployment, Ledger, ResourceId, Status, TaskRecord, TaskSummary, is_path_kind};
+use super::model::{
+    Aspects, Check, Deployment, Ledger, ResourceId, Status, TaskRecord, TaskSummary, is_path_kind,
+};
 use super::replay::{self, RunModule};
 use crate::overlay::OverlayEntry;
 use crate::state_files::pending_handlers;
@@ -95,43 +97,75 @@ impl<'a> Checker<'a> {
         Checker { deployment, paths, containers: Containers::default(), reported: HashSet::new() }
     }
 
-    pub(super) fn check(&mut self, host: &mut Host, modules: RunModule<'_>, task: &'a TaskRecord) -> TaskCheck {
+    pub(super) fn check(
+        &mut self,
+        host: &mut Host,
+        modules: RunModule<'_>,
+        task: &'a TaskRecord,
+    ) -> TaskCheck {
         let mut result = TaskCheck::default();
         for claim in task.primary_claims() {
             match self.compare(host, task, &claim.id) {
-                Ok(change) => result.differences.extend(change.map(|change| (claim.id.clone(), change))),
+                Ok(change) => {
+                    result.differences.extend(change.map(|change| (claim.id.clone(), change)))
+                }
                 Err(error) => result.failure = Some(failure_of(error)),
             }
         }
         let has_named = task.primary_claims().any(|claim| claim.id.is_named());
-        let is_compared = !has_named && task.primary_claims().next().is_some() && task.version1_resources.is_none();
+        let is_compared = !has_named
+            && task.primary_claims().next().is_some()
+            && task.version1_resources.is_none();
         match task.check {
             Check::StateOnly => {}
             Check::Impossible => result.unchecked = (!is_compared).then_some(NEEDS_PLAYBOOK),
             // A replay would report the same file again, or fail because it is missing.
-            Check::Replay if !has_named && (!result.differences.is_empty() || self.lacks_a_path(host, task)) => {}
+            Check::Replay
+                if !has_named
+                    && (!result.differences.is_empty() || self.lacks_a_path(host, task)) => {}
             Check::Replay => match replay::differences(host, modules, task) {
                 None => result.unchecked = (!is_compared).then_some(NO_ARGUMENTS),
-                Some(Ok(changes)) => result.differences.extend(changes.into_iter().filter_map(|change| self.uncompared(host, change))),
-                Some(Err(ModuleError::Unknown(why))) if why == ONLY_ITS_PLAYBOOK || task.claims.is_empty() => {
+                Some(Ok(changes)) => result
+                    .differences
+                    .extend(changes.into_iter().filter_map(|change| self.uncompared(host, change))),
+                Some(Err(ModuleError::Unknown(why)))
+                    if why == ONLY_ITS_PLAYBOOK || task.claims.is_empty() =>
+                {
                     result.unchecked = Some(NEEDS_PLAYBOOK);
                 }
-                Some(Err(error)) if result.differences.is_empty() => result.failure = Some(failure_of(error)),
+                Some(Err(error)) if result.differences.is_empty() => {
+                    result.failure = Some(failure_of(error))
+                }
                 Some(Err(_)) => {}
             },
         }
         result.differences.retain(|(id, change)| {
-            let id = if change.action == Action::Create { id.container().unwrap_or(id) } else { id };
-            let fields = if change.action == Action::Update { format!("{:?}", change.fields) } else { String::new() };
+            let id =
+                if change.action == Action::Create { id.container().unwrap_or(id) } else { id };
+            let fields = if change.action == Action::Update {
+                format!("{:?}", change.fields)
+            } else {
+                String::new()
+            };
             self.reported.insert((id.clone(), super::model::digest(fields)))
         });
         result
     }
 
-    fn compare(&mut self, host: &mut Host, task: &TaskRecord, id: &ResourceId) -> Result<Option<Change>, ModuleError> {
+    fn compare(
+        &mut self,
+        host: &mut Host,
+        task: &TaskRecord,
+        id: &ResourceId,
+    ) -> Result<Option<Change>, ModuleError> {
         if let Some(container) = id.container() {
-            let is_compared_whole = self.paths.get(container).is_some_and(|(aspects, _)| aspects.content);
-            return if is_compared_whole { Ok(None) } else { self.containers.part_difference(host, self.deployment, id) };
+            let is_compared_whole =
+                self.paths.get(container).is_some_and(|(aspects, _)| aspects.content);
+            return if is_compared_whole {
+                Ok(None)
+            } else {
+                self.containers.part_difference(host, self.deployment, id)
+            };
         }
         match (id.path(), self.deployment.resources.get(id), self.paths.get(id)) {
             (Some(path), Some(entry), Some(&(aspects, last))) if std::ptr::eq(last, task) => {
@@ -144,27 +178,44 @@ impl<'a> Checker<'a> {
     /// Returns true if a path of the task is missing, and is reported as such.
     fn lacks_a_path(&self, host: &mut Host, task: &TaskRecord) -> bool {
         let compared = task.claims.iter().filter(|claim| self.paths.contains_key(&claim.id));
-        let mut present = compared.filter(|claim| self.deployment.resources.get(&claim.id).is_some_and(|entry| !entry.absent));
-        present.any(|claim| claim.id.path().is_some_and(|path| matches!(compare::stat(host, &path), Ok(None))))
+        let mut present = compared.filter(|claim| {
+            self.deployment.resources.get(&claim.id).is_some_and(|entry| !entry.absent)
+        });
+        present.any(|claim| {
+            claim.id.path().is_some_and(|path| matches!(compare::stat(host, &path), Ok(None)))
+        })
     }
 
-    /// Reduces a change from a replay to what the comparison with the recorded state does not cover.
+    /// Reduces a change from a replay to what the comparison with the recorded state does not
+    /// cover.
     fn uncompared(&self, host: &mut Host, mut change: Change) -> Option<(ResourceId, Change)> {
         if !is_path_kind(&change.kind) {
             return Some((ResourceId::named(&change.kind, &change.name), change));
         }
         let path = Path::new(&change.name);
-        let path = host.files().resolve_by(path, false, &mut Vec::new()).unwrap_or_else(|_| path.to_owned());
+        let path = host
+            .files()
+            .resolve_by(path, false, &mut Vec::new())
+            .unwrap_or_else(|_| path.to_owned());
         let id = ResourceId::of_path(&path);
         if self.paths.contains_key(&id) && change.action != Action::Update {
             return None;
         }
         let aspects = self.paths.get(&id).map(|(aspects, _)| *aspects);
-        // Format 1 has no baselines. If the file is as the run left it, a later task has overridden this one.
-        let entry = self.deployment.resources.get(&id).filter(|_| matches!(host.overlay.say(&path), OverlayEntry::Nothing));
-        let is_untouched = entry.is_some_and(|entry| entry.mark.is_some() && entry.mark == super::tracker::mark(&path));
+        // Format 1 has no baselines. If the file is as the run left it, a later task has overridden
+        // this one.
+        let entry = self
+            .deployment
+            .resources
+            .get(&id)
+            .filter(|_| matches!(host.overlay.say(&path), OverlayEntry::Nothing));
+        let is_untouched = entry
+            .is_some_and(|entry| entry.mark.is_some() && entry.mark == super::tracker::mark(&path));
         let has_fields = !change.fields.is_empty();
-        let is_covered = |field: &str| aspects.is_some_and(|aspects| aspects.cover(field)) || is_untouched && field == "content";
+        let is_covered = |field: &str| {
+            aspects.is_some_and(|aspects| aspects.cover(field))
+                || is_untouched && field == "content"
+        };
         change.fields.retain(|field| !is_covered(&field.name));
         (!has_fields || !change.fields.is_empty()).then_some((id, change))
     }
@@ -172,53 +223,92 @@ impl<'a> Checker<'a> {
 
 fn failure_of(error: ModuleError) -> Failure {
     match error {
-        ModuleError::Failed(failure) => Failure { returns: protocol::value::Map::default(), ..*failure },
+        ModuleError::Failed(failure) => {
+            Failure { returns: protocol::value::Map::default(), ..*failure }
+        }
         ModuleError::Unknown(why) => Failure::new(format!("cannot be checked: {why}")),
     }
 }
 
 impl Ledger {
     /// Checks what `project`, or every project, has declared for an inventory host.
-    pub(super) fn drift(&self, host: &mut Host, modules: RunModule<'_>, name: &str, project: Option<&str>) -> DriftReport {
+    pub(super) fn drift(
+        &self,
+        host: &mut Host,
+        modules: RunModule<'_>,
+        name: &str,
+        project: Option<&str>,
+    ) -> DriftReport {
         let is_selected = |other: &str| project.is_none_or(|project| project == other);
         let mut report = DriftReport { secrets: self.secret_names(), ..DriftReport::default() };
         let mut runs = self.runs.iter().map(|recorded| &recorded.run);
-        report.is_known = runs.any(|run| is_selected(&run.project) && run.hosts.iter().any(|own| own.host == name));
-        for deployment in self.deployments.iter().filter(|deployment| deployment.host == name && is_selected(&deployment.project)) {
+        report.is_known = runs
+            .any(|run| is_selected(&run.project) && run.hosts.iter().any(|own| own.host == name));
+        for deployment in self
+            .deployments
+            .iter()
+            .filter(|deployment| deployment.host == name && is_selected(&deployment.project))
+        {
             report.is_known = true;
             self.check_deployment(host, modules, deployment, &mut report);
         }
         report.pending_handlers = pending_handlers::known(false);
         // A run that was killed is not in the history yet, so its project is unknown.
-        report
-            .pending_handlers
-            .retain(|pending| pending.host == name && self.run(&pending.run).is_none_or(|run| is_selected(&run.project)));
+        report.pending_handlers.retain(|pending| {
+            pending.host == name
+                && self.run(&pending.run).is_none_or(|run| is_selected(&run.project))
+        });
         report.is_known |= !report.pending_handlers.is_empty();
         report
     }
 
-    fn check_deployment(&self, host: &mut Host, modules: RunModule<'_>, deployment: &Deployment, report: &mut DriftReport) {
-        let unchecked = |name: &str, reason: &str| UncheckedTask { name: name.to_owned(), reason: reason.to_owned() };
+    fn check_deployment(
+        &self,
+        host: &mut Host,
+        modules: RunModule<'_>,
+        deployment: &Deployment,
+        report: &mut DriftReport,
+    ) {
+        let unchecked = |name: &str, reason: &str| UncheckedTask {
+            name: name.to_owned(),
+            reason: reason.to_owned(),
+        };
         let (mut checker, declared) = (Checker::new(deployment), deployment.declared_ids());
         let mut drifted = HashSet::new();
         for task in &deployment.tasks {
             if task.status != Status::Declared {
-                let has_own_resources = task.claims.is_empty() || task.claims.iter().any(|claim| !declared.contains(&claim.id));
+                let has_own_resources = task.claims.is_empty()
+                    || task.claims.iter().any(|claim| !declared.contains(&claim.id));
                 if matches!(task.status, Status::Skipped(_)) && has_own_resources {
-                    report.unchecked.push(unchecked(&task.name, "skipped or failed in the last apply"));
+                    report
+                        .unchecked
+                        .push(unchecked(&task.name, "skipped or failed in the last apply"));
                 }
                 continue;
             }
-            let TaskCheck { differences, failure, unchecked: reason } = checker.check(host, modules, task);
+            let TaskCheck { differences, failure, unchecked: reason } =
+                checker.check(host, modules, task);
             report.unchecked.extend(reason.map(|reason| unchecked(&task.name, reason)));
             if !differences.is_empty() || failure.is_some() {
-                let (ids, changes): (Vec<ResourceId>, Vec<Change>) = differences.into_iter().unzip();
+                let (ids, changes): (Vec<ResourceId>, Vec<Change>) =
+                    differences.into_iter().unzip();
                 drifted.extend(ids);
                 let applied = self.run(&task.set).map(|run| (run.began.clone(), run.by.clone()));
-                report.tasks.push(TaskDrift { task: task.summary(), project: deployment.project.clone(), applied, changes, failure });
+                report.tasks.push(TaskDrift {
+                    task: task.summary(),
+                    project: deployment.project.clone(),
+                    applied,
+                    changes,
+                    failure,
+                });
             }
         }
-        report.unchecked.extend(deployment.delegated_tasks.iter().map(|name| unchecked(name, "delegated to another host")));
+        report.unchecked.extend(
+            deployment
+                .delegated_tasks
+                .iter()
+                .map(|name| unchecked(name, "delegated to another host")),
+        );
         report.conflicts.extend(conflicts::behind_drift(host, modules, self, deployment, &drifted));
     }
 }

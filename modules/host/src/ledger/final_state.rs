@@ -2,7 +2,10 @@
 
 use super::compare::{self, Containers};
 use super::merge::Positions;
-use super::model::{Aspects, Check, Content, Deployment, Entry, Origin, Permissions, Removal, ResourceId, Status, TaskRecord};
+use super::model::{
+    Aspects, Check, Content, Deployment, Entry, Origin, Permissions, Removal, ResourceId, Status,
+    TaskRecord,
+};
 use super::policy;
 use super::replay::{self, RunModule};
 use super::tracker::{Declaration, mark};
@@ -38,24 +41,32 @@ pub(super) struct RunActivity<'r> {
 }
 
 impl<'r> RunActivity<'r> {
-    /// `changed_tasks` is the controller's count for this host, which includes the tasks that ran as other users.
-    pub(super) fn new(declarations: &'r [Declaration], changed_tasks: usize, is_past: bool) -> RunActivity<'r> {
+    /// `changed_tasks` is the controller's count for this host, which includes the tasks that ran
+    /// as other users.
+    pub(super) fn new(
+        declarations: &'r [Declaration],
+        changed_tasks: usize,
+        is_past: bool,
+    ) -> RunActivity<'r> {
         let mut resources: HashMap<&ResourceId, Activity> = HashMap::new();
         for (position, declaration) in declarations.iter().enumerate() {
             for finding in &declaration.findings {
-                let first = || Activity { first_mark: finding.marks.0.clone(), ..Activity::default() };
+                let first =
+                    || Activity { first_mark: finding.marks.0.clone(), ..Activity::default() };
                 let activity = resources.entry(&finding.claim.id).or_insert_with(first);
                 activity.is_declared |= declaration.owner.is_some();
                 activity.is_created |= !finding.existed;
                 activity.sets_content |= finding.sets_content;
                 activity.aspects |= finding.claim.aspects;
-                activity.last_change = if finding.changed { Some(position) } else { activity.last_change };
+                activity.last_change =
+                    if finding.changed { Some(position) } else { activity.last_change };
                 activity.last_mark.clone_from(&finding.marks.1);
             }
         }
         let acted = |declaration: &Declaration| declaration.changed || declaration.ran_command;
         let has_side_effects = |one: &Declaration| {
-            let starts_or_installs = one.findings.iter().any(|finding| finding.changed && finding.kind == "package");
+            let starts_or_installs =
+                one.findings.iter().any(|finding| finding.changed && finding.kind == "package");
             one.ran_command || starts_or_installs
         };
         let mut run = RunActivity {
@@ -71,38 +82,58 @@ impl<'r> RunActivity<'r> {
         run
     }
 
-    /// Updates the entries of the resources that the run has visited, and forgets those that no longer exist. Returns the files that the
-    /// run has changed, and that nobody else had changed since the previous run.
-    pub(super) fn record_state(&self, host: &mut Host, deployment: &mut Deployment, is_complete: bool) -> HashSet<ResourceId> {
+    /// Updates the entries of the resources that the run has visited, and forgets those that no
+    /// longer exist. Returns the files that the run has changed, and that nobody else had changed
+    /// since the previous run.
+    pub(super) fn record_state(
+        &self,
+        host: &mut Host,
+        deployment: &mut Deployment,
+        is_complete: bool,
+    ) -> HashSet<ResourceId> {
         let is_own_edit = |(id, activity): &(&&ResourceId, &Activity)| {
             activity.last_change.is_some()
-                && deployment.resources.get(**id).is_some_and(|entry| !id.is_path() || entry.mark == activity.first_mark)
+                && deployment
+                    .resources
+                    .get(**id)
+                    .is_some_and(|entry| !id.is_path() || entry.mark == activity.first_mark)
         };
-        let edited: HashSet<ResourceId> = self.resources.iter().filter(is_own_edit).map(|(id, _)| (*id).clone()).collect();
-        let declared: HashSet<ResourceId> = deployment.declared_ids().into_iter().cloned().collect();
-        let (mut containers, mut gone, mut unverified) = (Containers::default(), HashSet::new(), HashSet::new());
+        let edited: HashSet<ResourceId> =
+            self.resources.iter().filter(is_own_edit).map(|(id, _)| (*id).clone()).collect();
+        let declared: HashSet<ResourceId> =
+            deployment.declared_ids().into_iter().cloned().collect();
+        let (mut containers, mut gone, mut unverified) =
+            (Containers::default(), HashSet::new(), HashSet::new());
         for index in 0..deployment.resources.len() {
             let Some((id, entry)) = deployment.resources.get_index(index) else { break };
             let activity = self.resources.get(id);
-            let is_in_edited_file = id.container().is_some_and(|container| container.is_path() && edited.contains(container));
+            let is_in_edited_file = id
+                .container()
+                .is_some_and(|container| container.is_path() && edited.contains(container));
             if activity.is_none() && declared.contains(id) && !is_in_edited_file {
                 continue;
             }
             let mut entry = entry.clone();
             let exists = match (activity, id.path()) {
-                (Some(activity), Some(path)) => self.observe_path(host, &path, &mut entry, activity, is_complete).map(|state| {
-                    if state == PathState::OtherContent {
-                        unverified.insert(id.clone());
-                    }
-                    state != PathState::Gone
-                }),
+                (Some(activity), Some(path)) => {
+                    self.observe_path(host, &path, &mut entry, activity, is_complete).map(|state| {
+                        if state == PathState::OtherContent {
+                            unverified.insert(id.clone());
+                        }
+                        state != PathState::Gone
+                    })
+                }
                 (Some(activity), None) if activity.is_declared && id.container().is_some() => {
                     containers.find(host, deployment, id).map(|found| {
-                        entry.content = found.and_then(|found| found.text()).map(|text| Content::of_text(&text, entry.secret));
+                        entry.content = found
+                            .and_then(|found| found.text())
+                            .map(|text| Content::of_text(&text, entry.secret));
                         entry.content.is_some()
                     })
                 }
-                (Some(activity), None) if id.is_named() && declared.contains(id) => observe_named(host, id, &mut entry, activity),
+                (Some(activity), None) if id.is_named() && declared.contains(id) => {
+                    observe_named(host, id, &mut entry, activity)
+                }
                 _ => Ok(entry.absent || containers.may_exist(host, deployment, id, &entry)),
             };
             // A resource that cannot be inspected keeps its entry, so that drift reports the error.
@@ -111,7 +142,12 @@ impl<'r> RunActivity<'r> {
             }
             deployment.resources[index] = entry;
         }
-        for claim in deployment.tasks.iter_mut().flat_map(|task| &mut task.claims).filter(|claim| unverified.contains(&claim.id)) {
+        for claim in deployment
+            .tasks
+            .iter_mut()
+            .flat_map(|task| &mut task.claims)
+            .filter(|claim| unverified.contains(&claim.id))
+        {
             claim.aspects.content = false;
         }
         deployment.forget(&gone);
@@ -136,11 +172,13 @@ impl<'r> RunActivity<'r> {
             if !activity.is_declared {
                 return Ok(PathState::Recorded);
             }
-            (entry.kind, entry.origin, entry.content) = (found.kind.word().to_owned(), Origin::Existing, None);
+            (entry.kind, entry.origin, entry.content) =
+                (found.kind.word().to_owned(), Origin::Existing, None);
         }
         // A run that did not set an attribute must not hide a change that somebody made to it.
         let now = Permissions { mode: found.mode, uid: found.uid, gid: found.gid };
-        let (old, set) = (entry.permissions.filter(|_| !is_complete).unwrap_or(now), activity.aspects);
+        let (old, set) =
+            (entry.permissions.filter(|_| !is_complete).unwrap_or(now), activity.aspects);
         let choose = |is_set: bool, now: u32, old: u32| if is_set { now } else { old };
         entry.permissions = Some(Permissions {
             mode: choose(set.mode, now.mode, old.mode),
@@ -157,20 +195,34 @@ impl<'r> RunActivity<'r> {
         Ok(PathState::Recorded)
     }
 
-    /// Records a file's content, unless it may include data from somebody else. Prune would then remove that data as unchanged.
-    fn observe_content(&self, host: &mut Host, path: &Path, entry: &mut Entry, activity: &Activity) -> Result<PathState, ModuleError> {
+    /// Records a file's content, unless it may include data from somebody else. Prune would then
+    /// remove that data as unchanged.
+    fn observe_content(
+        &self,
+        host: &mut Host,
+        path: &Path,
+        entry: &mut Entry,
+        activity: &Activity,
+    ) -> Result<PathState, ModuleError> {
         entry.mark = mark(path);
         if entry.removal != Removal::IfUnchanged && !activity.aspects.content {
             return Ok(PathState::Recorded);
         }
         let recorded = entry.content.clone().unwrap_or_default();
-        if recorded.digest.is_some() && recorded.mark == entry.mark && activity.last_change.is_none() {
+        if recorded.digest.is_some()
+            && recorded.mark == entry.mark
+            && activity.last_change.is_none()
+        {
             return Ok(PathState::Recorded);
         }
         let is_declared_whole = activity.sets_content && activity.aspects.content && !self.is_past;
-        let was_ours = activity.sets_content || activity.is_created || recorded.mark.is_some() && recorded.mark == activity.first_mark;
-        let is_adopted = entry.content.is_none() && entry.origin != Origin::Created && activity.aspects.content;
-        let is_ours = is_declared_whole || (was_ours || is_adopted) && entry.mark == activity.last_mark;
+        let was_ours = activity.sets_content
+            || activity.is_created
+            || recorded.mark.is_some() && recorded.mark == activity.first_mark;
+        let is_adopted =
+            entry.content.is_none() && entry.origin != Origin::Created && activity.aspects.content;
+        let is_ours =
+            is_declared_whole || (was_ours || is_adopted) && entry.mark == activity.last_mark;
         if !is_ours && !activity.aspects.content {
             return Ok(PathState::Recorded);
         }
@@ -182,8 +234,8 @@ impl<'r> RunActivity<'r> {
         Ok(PathState::Recorded)
     }
 
-    /// Replays the tasks whose result the rest of the run may have altered, and records the differences as accepted. `edited` is the
-    /// result of `record_state`.
+    /// Replays the tasks whose result the rest of the run may have altered, and records the
+    /// differences as accepted. `edited` is the result of `record_state`.
     pub(super) fn record_baselines(
         &self,
         host: &mut Host,
@@ -192,7 +244,11 @@ impl<'r> RunActivity<'r> {
         positions: &HashMap<(String, String), usize>,
         edited: &HashSet<ResourceId>,
     ) {
-        for task in deployment.tasks.iter_mut().filter(|task| task.status == Status::Declared && task.check == Check::Replay) {
+        for task in deployment
+            .tasks
+            .iter_mut()
+            .filter(|task| task.status == Status::Declared && task.check == Check::Replay)
+        {
             let position = positions.get(&(task.identity.clone(), task.place.clone())).copied();
             let is_needed = match position {
                 Some(position) => self.may_have_altered(task, position),
@@ -211,19 +267,32 @@ impl<'r> RunActivity<'r> {
         let declaration = &self.declarations[position];
         let is_later = |other: Option<usize>| other.is_some_and(|other| other > position);
         let is_altered = |id: &ResourceId| match id {
-            ResourceId::Named { kind, .. } if policy::is_local_kind(kind) && is_later(self.last_side_effect) => true,
+            ResourceId::Named { kind, .. }
+                if policy::is_local_kind(kind) && is_later(self.last_side_effect) =>
+            {
+                true
+            }
             _ => self.resources.get(id).is_some_and(|activity| is_later(activity.last_change)),
         };
-        let is_rewritten = |(id, left): (&ResourceId, &Option<String>)| id.path().is_some_and(|path| mark(&path) != *left);
-        let marks = declaration.findings.iter().map(|finding| (&finding.claim.id, &finding.marks.1));
-        let arguments = task.args.iter().filter_map(serde_json::Value::as_object).flat_map(|args| args.values());
-        let mut paths = arguments.filter_map(serde_json::Value::as_str).filter(|text| text.starts_with('/'));
+        let is_rewritten = |(id, left): (&ResourceId, &Option<String>)| {
+            id.path().is_some_and(|path| mark(&path) != *left)
+        };
+        let marks =
+            declaration.findings.iter().map(|finding| (&finding.claim.id, &finding.marks.1));
+        let arguments = task
+            .args
+            .iter()
+            .filter_map(serde_json::Value::as_object)
+            .flat_map(|args| args.values());
+        let mut paths =
+            arguments.filter_map(serde_json::Value::as_str).filter(|text| text.starts_with('/'));
         let covers_tree = task.arguments().is_some_and(|args| policy::sets_unrecorded_state(&args));
         // A task that has changed something may not be idempotent.
         declaration.changed
             || task.claims.iter().map(|claim| &claim.id).chain(&declaration.reads).any(is_altered)
             || marks.into_iter().any(is_rewritten)
-            || is_later(self.last_change) && (covers_tree || paths.any(|path| std::fs::symlink_metadata(path).is_err()))
+            || is_later(self.last_change)
+                && (covers_tree || paths.any(|path| std::fs::symlink_metadata(path).is_err()))
     }
 }
 
@@ -236,17 +305,35 @@ enum PathState {
 }
 
 /// Records the state of an account. Returns false if the resource is certainly gone.
-fn observe_named(host: &mut Host, id: &ResourceId, entry: &mut Entry, activity: &Activity) -> Result<bool, ModuleError> {
-    if entry.kind == "user" && !entry.absent && (activity.last_change.is_some() || entry.profile.is_none()) {
-        entry.profile = compare::account_name(host, id, &entry.name)?.map(|user| compare::profile(host, &user)).transpose()?.flatten();
+fn observe_named(
+    host: &mut Host,
+    id: &ResourceId,
+    entry: &mut Entry,
+    activity: &Activity,
+) -> Result<bool, ModuleError> {
+    if entry.kind == "user"
+        && !entry.absent
+        && (activity.last_change.is_some() || entry.profile.is_none())
+    {
+        entry.profile = compare::account_name(host, id, &entry.name)?
+            .map(|user| compare::profile(host, &user))
+            .transpose()?
+            .flatten();
     }
     // Such as a checkout that was removed after a build.
-    let is_removed_path = entry.kind == "checkout" && !entry.absent && entry.name.starts_with('/') && !Path::new(&entry.name).exists();
+    let is_removed_path = entry.kind == "checkout"
+        && !entry.absent
+        && entry.name.starts_with('/')
+        && !Path::new(&entry.name).exists();
     Ok(!is_removed_path)
 }
 
-/// Indexes the positions of a run's tasks by identity and place, which stay valid when other tasks are forgotten.
-pub(super) fn positions_by_task(deployment: &Deployment, positions: &Positions) -> HashMap<(String, String), usize> {
+/// Indexes the positions of a run's tasks by identity and place, which stay valid when other tasks
+/// are forgotten.
+pub(super) fn positions_by_task(
+    deployment: &Deployment,
+    positions: &Positions,
+) -> HashMap<(String, String), usize> {
     let key = |task: &TaskRecord| (task.identity.clone(), task.place.clone());
     positions.iter().map(|&(index, position)| (key(&deployment.tasks[index]), position)).collect()
 }

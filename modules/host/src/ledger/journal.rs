@@ -74,7 +74,8 @@ struct Done {
     /// The inventory host. Journals of earlier releases have it in `seen`.
     #[serde(default)]
     host: Option<String>,
-    /// True for the result of a probe, which the run may never have used. Reading a later entry that is not a probe resets it.
+    /// True for the result of a probe, which the run may never have used. Reading a later entry
+    /// that is not a probe resets it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     is_unconfirmed: bool,
     // The remaining fields are derived when a journal is read, and never stored in the file.
@@ -150,13 +151,19 @@ fn short_hash(name: &str) -> String {
     Sha256::digest(name).iter().take(8).map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// Returns the ids of a project's interrupted runs on this host, from this user's journals and root's.
+/// Returns the ids of a project's interrupted runs on this host, from this user's journals and
+/// root's.
 pub fn broken(project: &str) -> Vec<String> {
     let own = format!("{}.", short_hash(project));
     let folders = store::place("runs").into_iter().chain([PathBuf::from(ROOT_JOURNAL_DIR)]);
-    let names = folders.filter_map(|folder| fs::read_dir(folder).ok()).flatten().flatten().map(|entry| entry.file_name());
+    let names = folders
+        .filter_map(|folder| fs::read_dir(folder).ok())
+        .flatten()
+        .flatten()
+        .map(|entry| entry.file_name());
     let run = |name: &str| {
-        Some(name.strip_prefix(&own)?.split_once('.')?.1.to_owned()).filter(|run| !run.ends_with(DONE) && !run.contains(store::DAMAGED))
+        Some(name.strip_prefix(&own)?.split_once('.')?.1.to_owned())
+            .filter(|run| !run.ends_with(DONE) && !run.contains(store::DAMAGED))
     };
     names.filter_map(|name| run(name.to_str()?)).collect()
 }
@@ -169,12 +176,17 @@ fn was_rolled_back_since(file: &Path) -> bool {
     mark.is_some_and(|mark| file.exists() && made().map_or(true, |made| made <= mark))
 }
 
-/// Returns a path's mode and owner with a file's size and mtime or a link's target; empty if it is missing.
+/// Returns a path's mode and owner with a file's size and mtime or a link's target; empty if it is
+/// missing.
 fn path_fingerprint(path: &str) -> String {
     let Ok(stat) = fs::symlink_metadata(path) else { return String::new() };
     let content = match () {
-        () if stat.is_file() => format!("{} {}.{:09}", stat.size(), stat.mtime(), stat.mtime_nsec()),
-        () if stat.is_symlink() => fs::read_link(path).map(|to| to.display().to_string()).unwrap_or_default(),
+        () if stat.is_file() => {
+            format!("{} {}.{:09}", stat.size(), stat.mtime(), stat.mtime_nsec())
+        }
+        () if stat.is_symlink() => {
+            fs::read_link(path).map(|to| to.display().to_string()).unwrap_or_default()
+        }
         () => String::new(),
     };
     format!("{:o} {} {} {content}", stat.mode(), stat.uid(), stat.gid())
@@ -208,7 +220,12 @@ impl Steps {
     /// Fails if one of the files cannot be opened.
     pub fn reopen(&mut self) -> io::Result<()> {
         for (file, log) in self.logs.iter_mut().filter(|(_, log)| log.is_begun) {
-            log.out = Some(OpenOptions::new().append(true).open(file).or_else(|_| OpenOptions::new().append(true).open(done(file)))?);
+            log.out = Some(
+                OpenOptions::new()
+                    .append(true)
+                    .open(file)
+                    .or_else(|_| OpenOptions::new().append(true).open(done(file)))?,
+            );
         }
         Ok(())
     }
@@ -218,17 +235,35 @@ impl Steps {
         self.shared_declarations(run, false).iter().filter_map(version1::seen_of).collect()
     }
 
-    /// Returns the run's declarations from the journals that other agents of this user have written to: earlier ones that a reboot or
-    /// `reset_connection` has ended and, if `has_siblings`, those on another connection.
-    pub(super) fn shared_declarations(&mut self, run: &Run, has_siblings: bool) -> Vec<Declaration> {
-        let names = run.hosts.iter().map(|host| format!("{}.{}.", short_hash(&run.project), short_hash(&host.host))).collect::<Vec<_>>();
-        let is_its = |name: &str| !name.contains(store::DAMAGED) && names.iter().any(|own| name.starts_with(own));
+    /// Returns the run's declarations from the journals that other agents of this user have written
+    /// to: earlier ones that a reboot or `reset_connection` has ended and, if `has_siblings`, those
+    /// on another connection.
+    pub(super) fn shared_declarations(
+        &mut self,
+        run: &Run,
+        has_siblings: bool,
+    ) -> Vec<Declaration> {
+        let names = run
+            .hosts
+            .iter()
+            .map(|host| format!("{}.{}.", short_hash(&run.project), short_hash(&host.host)))
+            .collect::<Vec<_>>();
+        let is_its = |name: &str| {
+            !name.contains(store::DAMAGED) && names.iter().any(|own| name.starts_with(own))
+        };
         let mut declarations = Vec::new();
-        for entry in store::place("runs").and_then(|folder| fs::read_dir(folder).ok()).into_iter().flatten().flatten() {
+        for entry in store::place("runs")
+            .and_then(|folder| fs::read_dir(folder).ok())
+            .into_iter()
+            .flatten()
+            .flatten()
+        {
             let name = entry.file_name().to_string_lossy().into_owned();
             // Another agent may have recorded the end of this run already.
             let file = entry.path().with_file_name(name.trim_end_matches(DONE));
-            if !is_its(&name) || !has_siblings && self.logs.get(&file).is_some_and(|log| !log.is_continued) {
+            if !is_its(&name)
+                || !has_siblings && self.logs.get(&file).is_some_and(|log| !log.is_continued)
+            {
                 continue;
             }
             let log = Log::read(&file).of_run(Some(&run.id));
@@ -265,9 +300,12 @@ impl Steps {
         self.is_next_probe = is_probe;
     }
 
-    /// Returns true if a step was only probed ahead of its turn, and the journal does not show that the run reached it.
+    /// Returns true if a step was only probed ahead of its turn, and the journal does not show that
+    /// the run reached it.
     pub fn is_unconfirmed(&mut self, step: &Step) -> bool {
-        self.log(step).is_some_and(|(_, log)| log.done[log.first_unconfirmed()..].iter().any(|done| done.id == step.id))
+        self.log(step).is_some_and(|(_, log)| {
+            log.done[log.first_unconfirmed()..].iter().any(|done| done.id == step.id)
+        })
     }
 
     /// Returns true if a step had started a change when its run was interrupted.
@@ -275,7 +313,8 @@ impl Steps {
         self.log(step).is_some_and(|(_, log)| log.open.contains(&step.id))
     }
 
-    /// Opens the journal and prepares the entry to write before a step's first change; `None` if that fails.
+    /// Opens the journal and prepares the entry to write before a step's first change; `None` if
+    /// that fails.
     pub fn beginning(&mut self, step: &Step) -> Option<Beginning> {
         let claim = self.claim.clone()?;
         let (file, log) = self.log(step)?;
@@ -290,7 +329,14 @@ impl Steps {
     ///
     /// # Errors
     /// Returns a message if the journal cannot be written.
-    pub fn write(&mut self, step: &Step, response: &Response, left: StepTraces, changed: bool, anew: bool) -> Result<(), String> {
+    pub fn write(
+        &mut self,
+        step: &Step,
+        response: &Response,
+        left: StepTraces,
+        changed: bool,
+        anew: bool,
+    ) -> Result<(), String> {
         let declaration = self.next_declaration.take();
         let Some(claim) = self.claim.clone() else { return Ok(()) };
         let Some(mut done) = Done::of(step, response, left) else { return Ok(()) };
@@ -312,7 +358,8 @@ impl Steps {
         }
     }
 
-    /// Marks the journals as entered in the ledger. `well`: the run succeeded everywhere, so they are renamed to `.done`.
+    /// Marks the journals as entered in the ledger. `well`: the run succeeded everywhere, so they
+    /// are renamed to `.done`.
     pub fn close(&mut self, well: bool) {
         for (file, log) in &mut self.logs {
             // If this write fails, the steps are entered in the ledger again.
@@ -336,7 +383,8 @@ impl Steps {
 impl Done {
     fn of(step: &Step, response: &Response, (resources, seen): StepTraces) -> Option<Done> {
         let kept = Response { changes: Vec::new(), kept: Vec::new(), ..response.clone() };
-        let answer = messages::encode(&kept).ok().filter(|answer| answer.len() <= MAX_RESPONSE_BYTES)?;
+        let answer =
+            messages::encode(&kept).ok().filter(|answer| answer.len() <= MAX_RESPONSE_BYTES)?;
         let sealed = !step.key.is_empty();
         Some(Done {
             id: step.id.clone(),
@@ -362,7 +410,11 @@ impl Done {
     }
 
     fn response(&self, step: &Step) -> Option<Response> {
-        let answer = if self.sealed { seal::open(&step.key, self.answer.clone())? } else { self.answer.clone() };
+        let answer = if self.sealed {
+            seal::open(&step.key, self.answer.clone())?
+        } else {
+            self.answer.clone()
+        };
         messages::read_frame(&mut answer.as_slice()).ok().flatten()
     }
 }
@@ -372,7 +424,9 @@ impl Log {
     fn read(file: &Path) -> Log {
         let mut log = Log { undone: was_rolled_back_since(file), ..Log::default() };
         let is_missing = |e: &io::Error| e.kind() == io::ErrorKind::NotFound;
-        let (bytes, unread) = match fs::read(file).or_else(|e| if is_missing(&e) { fs::read(done(file)) } else { Err(e) }) {
+        let (bytes, unread) = match fs::read(file)
+            .or_else(|e| if is_missing(&e) { fs::read(done(file)) } else { Err(e) })
+        {
             Ok(bytes) => (bytes, None),
             Err(e) if is_missing(&e) => return log,
             Err(e) => (Vec::new(), Some(words_of(&e))),
@@ -391,7 +445,8 @@ impl Log {
             }
         };
         let begins = log.begun.is_some();
-        let why = unread.or(end).or_else(|| (!begins).then(|| "it does not begin as it should".into()));
+        let why =
+            unread.or(end).or_else(|| (!begins).then(|| "it does not begin as it should".into()));
         log.damaged = why.map(|why| format!("{} cannot be read: {why}", file.display()));
         log
     }
@@ -411,11 +466,13 @@ impl Log {
         self.done.iter().rposition(|done| !done.is_unconfirmed).map_or(0, |last| last + 1)
     }
 
-    /// Confirms the probes before the step `id`, which has run in its turn. If that step was probed too, the run has discarded that probe
-    /// and all later ones.
+    /// Confirms the probes before the step `id`, which has run in its turn. If that step was probed
+    /// too, the run has discarded that probe and all later ones.
     fn confirm_probes(&mut self, id: &str) {
         let first = self.first_unconfirmed();
-        if let Some(offset) = self.done[first..].iter().position(|done| done.id == id && !done.resumed) {
+        if let Some(offset) =
+            self.done[first..].iter().position(|done| done.id == id && !done.resumed)
+        {
             self.done.truncate(first + offset);
         }
         self.done[first..].iter_mut().for_each(|done| done.is_unconfirmed = false);
@@ -442,31 +499,45 @@ impl Log {
                 }
                 self.done.push(*done);
             }
-            Line::Stands(id) => all.filter(|done| done.id == id).for_each(|done| done.stands = true),
+            Line::Stands(id) => {
+                all.filter(|done| done.id == id).for_each(|done| done.stands = true)
+            }
             Line::Left(paths) => self.left.extend(paths),
             Line::Only(ids) => self.done.retain(|done| !done.resumed || ids.contains(&done.id)),
             Line::Closed => all.for_each(|done| done.closed = true),
         }
     }
 
-    /// Returns a step's journalled result with what may have changed since, and marks the step as reached.
+    /// Returns a step's journalled result with what may have changed since, and marks the step as
+    /// reached.
     fn finished(&mut self, step: &Step) -> Option<Finished> {
         // A step may be requested more than once, because a response that arrived too early is
         // discarded.
         let at = self.done.iter().position(|done| done.id == step.id)?;
         let (done, later) = (&self.done[at], &self.done[at + 1..]);
         let response = done.response(step)?;
-        let is_other = |path: &str| self.left.get(path).is_some_and(|left| *left != path_fingerprint(path));
-        let touched = done.resources.iter().any(|resource| is_path(resource) && is_other(&resource.name));
+        let is_other =
+            |path: &str| self.left.get(path).is_some_and(|left| *left != path_fingerprint(path));
+        let touched =
+            done.resources.iter().any(|resource| is_path(resource) && is_other(&resource.name));
         // The effect of a later command on a resource is unknown, so such resources are not checked
         // again. The exceptions are a reboot, which resets all transient state, and a guard's
         // rollback, which may have reverted anything.
-        let is_lost = self.undone || self.begun.as_ref().is_some_and(|(_, boot)| *boot != run_lock::boot());
-        let is_last = |resource: &&Resource| !later.iter().any(|done| done.resources.iter().any(|other| other.is(resource)));
+        let is_lost =
+            self.undone || self.begun.as_ref().is_some_and(|(_, boot)| *boot != run_lock::boot());
+        let is_last = |resource: &&Resource| {
+            !later.iter().any(|done| done.resources.iter().any(|other| other.is(resource)))
+        };
         let open = done.resources.iter().filter(|resource| !is_path(resource)).filter(is_last);
-        let open = open.filter(|_| is_lost || !later.iter().any(|done| done.ran)).cloned().collect();
+        let open =
+            open.filter(|_| is_lost || !later.iter().any(|done| done.ran)).cloned().collect();
         let earlier = Some(Earlier { finished: true, changed: done.changed, stands: done.stands });
-        let finished = Finished { response: Response { earlier, ..response }, seen: done.seen.clone(), touched, open };
+        let finished = Finished {
+            response: Response { earlier, ..response },
+            seen: done.seen.clone(),
+            touched,
+            open,
+        };
         self.done[at].met = true;
         Some(finished)
     }
@@ -496,7 +567,10 @@ impl Log {
             let mut log = Log::read(&entry.path());
             log.catch_up();
             match &log.damaged {
-                Some(why) => store::set_aside(&entry.path(), &format!("how far an earlier run came is not known: {why}"))?,
+                Some(why) => store::set_aside(
+                    &entry.path(),
+                    &format!("how far an earlier run came is not known: {why}"),
+                )?,
                 None => fs::remove_file(entry.path())?,
             }
         }
@@ -504,7 +578,12 @@ impl Log {
         if self.length == 0 {
             // Create the file atomically, because an empty journal is treated as damaged.
             let new = folder.join(format!(".new-{}", std::process::id()));
-            let mut out = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&new)?;
+            let mut out = OpenOptions::new()
+                .write(true)
+                .create(true)
+                .truncate(true)
+                .mode(0o600)
+                .open(&new)?;
             out.write_all(&messages::encode(&begun)?)?;
             fs::rename(&new, file)?;
             (self.out, self.is_begun) = (Some(OpenOptions::new().append(true).open(file)?), true);
@@ -521,31 +600,44 @@ impl Log {
     /// there.
     fn catch_up(&mut self) {
         let open: Vec<&Done> = self.done.iter().filter(|done| !done.closed).collect();
-        let declarations: Vec<Declaration> = open.iter().filter_map(|done| done.declaration()).collect();
-        let host_of = |done: &&Done| done.host.clone().or_else(|| Some(done.seen.as_ref()?.record.host.clone()));
-        let (Some((claim, _)), Some(host)) = (&self.begun, open.iter().find_map(host_of)) else { return };
+        let declarations: Vec<Declaration> =
+            open.iter().filter_map(|done| done.declaration()).collect();
+        let host_of = |done: &&Done| {
+            done.host.clone().or_else(|| Some(done.seen.as_ref()?.record.host.clone()))
+        };
+        let (Some((claim, _)), Some(host)) = (&self.begun, open.iter().find_map(host_of)) else {
+            return;
+        };
         let count = |which: fn(&Done) -> bool| open.iter().filter(|done| which(done)).count();
-        let (ok, changed, failed) = (count(|done| !done.failed), count(|done| done.changed), count(|done| done.failed));
+        let (ok, changed, failed) =
+            (count(|done| !done.failed), count(|done| done.changed), count(|done| done.failed));
         let hosts = vec![HostRun { host, ok, changed, failed, ..HostRun::default() }];
         let RunIdentity { run, project, by, since } = claim.clone();
         // If the ledger is not writable, the new run reports that when it ends.
-        let run = Run { id: run, project, by, began: since.clone(), ended: since, hosts, clone: None };
+        let run =
+            Run { id: run, project, by, began: since.clone(), ended: since, hosts, clone: None };
         let _ = storage::record_past_run(run, &declarations, &[]);
         self.done.iter_mut().for_each(|done| done.closed = true);
     }
 
-    /// Appends a finished step and its paths' fingerprints. `anew` first drops the old steps that the resumed run has not reached.
+    /// Appends a finished step and its paths' fingerprints. `anew` first drops the old steps that
+    /// the resumed run has not reached.
     fn add(&mut self, done: Done, anew: bool) -> io::Result<()> {
         let mut lines = Vec::new();
         if anew && self.done.iter().any(|done| !done.met) {
             self.done.retain(|done| done.met);
             lines.push(Line::Only(self.done.iter().map(|done| done.id.clone()).collect()));
         }
-        let own = done.resources.iter().filter(|resource| is_path(resource)).map(|resource| resource.name.clone());
+        let own = done
+            .resources
+            .iter()
+            .filter(|resource| is_path(resource))
+            .map(|resource| resource.name.clone());
         let may_change_more = done.ran || done.resources.iter().any(|resource| resource.absent);
         let others = self.left.keys().filter(|_| may_change_more).cloned();
         let now = own.chain(others).map(|path| (path.clone(), path_fingerprint(&path)));
-        let left: Vec<(String, String)> = now.filter(|(path, left)| self.left.get(path) != Some(left)).collect();
+        let left: Vec<(String, String)> =
+            now.filter(|(path, left)| self.left.get(path) != Some(left)).collect();
         let lasts = done.ran;
         lines.push(Line::Done(Box::new(done)));
         if !left.is_empty() {

@@ -1,6 +1,9 @@
 //! Enters the declarations of a run in the ledger. Nothing here looks at the host.
 
-use super::model::{Aspects, Claim, Deployment, EDIT, Entry, Ledger, Origin, Removal, ResourceId, Status, TaskRecord};
+use super::model::{
+    Aspects, Claim, Deployment, EDIT, Entry, Ledger, Origin, Removal, ResourceId, Status,
+    TaskRecord,
+};
 use super::policy;
 use super::queries::RunReport;
 use super::skipped::{Recorded, file_of};
@@ -9,17 +12,25 @@ use indexmap::IndexMap;
 use protocol::ledger::{Known, Name};
 use std::collections::{HashMap, HashSet};
 
-/// For each task that a run has declared, its index in the deployment and the index of its last declaration.
+/// For each task that a run has declared, its index in the deployment and the index of its last
+/// declaration.
 pub(super) type Positions = Vec<(usize, usize)>;
 
 impl Ledger {
-    /// Merges a run into the deployments that it concerns. Returns the index of each, with the positions of the run's tasks.
-    pub(super) fn merge(&mut self, report: &RunReport, declarations: &[Declaration]) -> Vec<(usize, Positions)> {
+    /// Merges a run into the deployments that it concerns. Returns the index of each, with the
+    /// positions of the run's tasks.
+    pub(super) fn merge(
+        &mut self,
+        report: &RunReport,
+        declarations: &[Declaration],
+    ) -> Vec<(usize, Positions)> {
         let run = &report.run;
         let mut owners: IndexMap<Name, Vec<(usize, &Declaration)>> = IndexMap::new();
         for host in &run.hosts {
             let name = Name { project: run.project.clone(), host: host.host.clone() };
-            host.formerly.iter().for_each(|former| self.move_deployment(former, &name, run.clone.clone()));
+            host.formerly
+                .iter()
+                .for_each(|former| self.move_deployment(former, &name, run.clone.clone()));
             owners.entry(name).or_default();
         }
         for (position, declaration) in declarations.iter().enumerate() {
@@ -37,8 +48,13 @@ impl Ledger {
     /// Moves a deployment to another name. If the target already has a record of the same resource,
     /// that record is kept.
     pub(super) fn move_deployment(&mut self, from: &Name, to: &Name, clone: Option<String>) {
-        let is_source = |deployment: &Deployment| deployment.project == from.project && deployment.host == from.host;
-        let Some(source) = self.deployments.iter().position(is_source).filter(|_| from != to) else { return };
+        let is_source = |deployment: &Deployment| {
+            deployment.project == from.project && deployment.host == from.host
+        };
+        let Some(source) = self.deployments.iter().position(is_source).filter(|_| from != to)
+        else {
+            return;
+        };
         let mut source = self.deployments.remove(source);
         let target = self.deployment_index(&to.project, &to.host);
         let target = &mut self.deployments[target];
@@ -49,7 +65,11 @@ impl Ledger {
                 known.origin = origin;
             }
         }
-        let known: HashSet<(&str, &str)> = target.tasks.iter().map(|task| (task.module.as_str(), task.identity.as_str())).collect();
+        let known: HashSet<(&str, &str)> = target
+            .tasks
+            .iter()
+            .map(|task| (task.module.as_str(), task.identity.as_str()))
+            .collect();
         for task in &mut source.tasks {
             task.clone.clone_from(&clone);
             if known.contains(&(task.module.as_str(), task.identity.as_str())) {
@@ -62,22 +82,42 @@ impl Ledger {
         target.release_dropped_claims();
     }
 
-    /// Returns the deployments that differ from `own` in only the project or only the host, and share tasks with this run.
-    pub(super) fn similar_deployments(&self, own: &Name, declarations: &[Declaration]) -> Vec<Known> {
-        let ours: Vec<&Declaration> =
-            declarations.iter().filter(|one| one.owner.as_ref() == Some(own) && !one.findings.is_empty()).collect();
+    /// Returns the deployments that differ from `own` in only the project or only the host, and
+    /// share tasks with this run.
+    pub(super) fn similar_deployments(
+        &self,
+        own: &Name,
+        declarations: &[Declaration],
+    ) -> Vec<Known> {
+        let ours: Vec<&Declaration> = declarations
+            .iter()
+            .filter(|one| one.owner.as_ref() == Some(own) && !one.findings.is_empty())
+            .collect();
         let known = |other: &Deployment| {
-            let theirs: Vec<&TaskRecord> = other.declared_tasks().filter(|task| !task.claims.is_empty()).collect();
-            let their_tasks: HashSet<&str> = theirs.iter().map(|task| task.identity.as_str()).collect();
-            let our_tasks: HashSet<&str> = ours.iter().map(|one| one.task.identity.as_str()).collect();
-            let our_ids: HashSet<&ResourceId> = ours.iter().flat_map(|one| &one.findings).map(|finding| &finding.claim.id).collect();
+            let theirs: Vec<&TaskRecord> =
+                other.declared_tasks().filter(|task| !task.claims.is_empty()).collect();
+            let their_tasks: HashSet<&str> =
+                theirs.iter().map(|task| task.identity.as_str()).collect();
+            let our_tasks: HashSet<&str> =
+                ours.iter().map(|one| one.task.identity.as_str()).collect();
+            let our_ids: HashSet<&ResourceId> = ours
+                .iter()
+                .flat_map(|one| &one.findings)
+                .map(|finding| &finding.claim.id)
+                .collect();
             let their_ids = other.declared_ids();
-            let is_ours = |task: &&&TaskRecord| our_tasks.contains(&*task.identity) || task.claims.iter().any(|c| our_ids.contains(&c.id));
+            let is_ours = |task: &&&TaskRecord| {
+                our_tasks.contains(&*task.identity)
+                    || task.claims.iter().any(|c| our_ids.contains(&c.id))
+            };
             let is_theirs = |one: &&&Declaration| {
-                their_tasks.contains(&*one.task.identity) || one.findings.iter().any(|finding| their_ids.contains(&finding.claim.id))
+                their_tasks.contains(&*one.task.identity)
+                    || one.findings.iter().any(|finding| their_ids.contains(&finding.claim.id))
             };
             let runs = self.runs.iter().rev().map(|recorded| &recorded.run);
-            let mut runs = runs.filter(|run| run.project == other.project && run.hosts.iter().any(|host| host.host == other.host));
+            let mut runs = runs.filter(|run| {
+                run.project == other.project && run.hosts.iter().any(|host| host.host == other.host)
+            });
             Known {
                 name: Name { project: other.project.clone(), host: other.host.clone() },
                 tasks: theirs.len(),
@@ -86,7 +126,10 @@ impl Ledger {
                 last: runs.next().map(|run| run.began.clone()).unwrap_or_default(),
             }
         };
-        let others = self.deployments.iter().filter(|other| (other.project == own.project) != (other.host == own.host));
+        let others = self
+            .deployments
+            .iter()
+            .filter(|other| (other.project == own.project) != (other.host == own.host));
         others.map(known).filter(|known| known.same > 0).collect()
     }
 }
@@ -94,7 +137,8 @@ impl Ledger {
 impl Deployment {
     fn merge(&mut self, report: &RunReport, declarations: &[(usize, &Declaration)]) -> Positions {
         let run = &report.run;
-        let own_run = run.hosts.iter().find(|host| host.host == self.host && run.project == self.project);
+        let own_run =
+            run.hosts.iter().find(|host| host.host == self.host && run.project == self.project);
         let is_complete = own_run.is_some_and(|host| host.complete);
         let skipped_items = report.skipped.loops();
         let mut earlier = Predecessors::new(&self.tasks, declarations);
@@ -105,9 +149,19 @@ impl Deployment {
             let predecessor = earlier.find(declaration);
             let is_migrated = predecessor.is_some_and(|task| task.version1_resources.is_some());
             for finding in &declaration.findings {
-                update_entry(&mut self.resources, declaration, finding, entered.insert(&finding.claim.id), is_migrated);
+                update_entry(
+                    &mut self.resources,
+                    declaration,
+                    finding,
+                    entered.insert(&finding.claim.id),
+                    is_migrated,
+                );
             }
-            let key = (&*declaration.task.identity, &*declaration.task.place, if declaration.has_secrets { position } else { 0 });
+            let key = (
+                &*declaration.task.identity,
+                &*declaration.task.place,
+                if declaration.has_secrets { position } else { 0 },
+            );
             let repeated = tasks.shift_remove(&key).map(|(task, _)| task);
             let mut task = record(declaration, repeated.as_ref().or(predecessor), &run.id);
             task.clone.clone_from(&run.clone);
@@ -117,18 +171,35 @@ impl Deployment {
         let (tasks, positions): (Vec<TaskRecord>, Vec<usize>) = tasks.into_values().unzip();
         let replaced = Replacements::new(&tasks);
         for task in &mut self.tasks {
-            let resource_names =
-                task.primary_claims().filter_map(|claim| self.resources.get(&claim.id)).map(|entry| &*entry.name).collect();
-            let recorded = Recorded { name: &task.name, place: &task.place, module: Some(&task.module), resource_names };
-            let is_skipped = || report.skipped.may_contain(&recorded) || skipped_items.may_contain(&recorded, task.skipped_items.as_ref());
+            let resource_names = task
+                .primary_claims()
+                .filter_map(|claim| self.resources.get(&claim.id))
+                .map(|entry| &*entry.name)
+                .collect();
+            let recorded = Recorded {
+                name: &task.name,
+                place: &task.place,
+                module: Some(&task.module),
+                resource_names,
+            };
+            let is_skipped = || {
+                report.skipped.may_contain(&recorded)
+                    || skipped_items.may_contain(&recorded, task.skipped_items.as_ref())
+            };
             let since = match &task.status {
                 Status::Declared => run.id.clone(),
                 Status::Skipped(since) | Status::Dropped(since) => since.clone(),
             };
-            let is_rerun = replaced.identities.contains(&(&*task.module, &*task.identity)) && task.args.is_some();
-            if is_rerun || is_complete || task.status == Status::Declared && replaced.contains(task) {
+            let is_rerun = replaced.identities.contains(&(&*task.module, &*task.identity))
+                && task.args.is_some();
+            if is_rerun || is_complete || task.status == Status::Declared && replaced.contains(task)
+            {
                 let is_superseded = is_rerun || replaced.has_all_claims_of(task);
-                task.status = if !is_superseded && is_skipped() { Status::Skipped(since) } else { Status::Dropped(since) };
+                task.status = if !is_superseded && is_skipped() {
+                    Status::Skipped(since)
+                } else {
+                    Status::Dropped(since)
+                };
             }
             if task.version1_resources.is_some() && is_rerun {
                 // The task now reports its parts, which this entry represented.
@@ -153,8 +224,16 @@ impl Deployment {
                 return true;
             }
             task.claims.retain(|claim| {
-                let is_only_visited = |entry: &Entry| claim.incidental && entry.origin != Origin::Created && is_container(&claim.id, entry);
-                !declared.contains(&claim.id) && self.resources.get(&claim.id).is_some_and(|entry| !entry.absent && !is_only_visited(entry))
+                let is_only_visited = |entry: &Entry| {
+                    claim.incidental
+                        && entry.origin != Origin::Created
+                        && is_container(&claim.id, entry)
+                };
+                !declared.contains(&claim.id)
+                    && self
+                        .resources
+                        .get(&claim.id)
+                        .is_some_and(|entry| !entry.absent && !is_only_visited(entry))
             });
             !task.claims.is_empty()
         });
@@ -180,7 +259,8 @@ fn is_edit(claim: &Claim) -> bool {
     matches!(&claim.id, ResourceId::Named { kind, .. } if kind == EDIT)
 }
 
-/// Updates a resource's entry. Only the run's first finding shows whether the resource existed before.
+/// Updates a resource's entry. Only the run's first finding shows whether the resource existed
+/// before.
 fn update_entry(
     resources: &mut IndexMap<ResourceId, Entry>,
     declaration: &Declaration,
@@ -189,7 +269,10 @@ fn update_entry(
     is_migrated: bool,
 ) {
     let id = &finding.claim.id;
-    let replaced = finding.replaces.as_ref().map(|old| resources.get(old).map_or(Origin::Replaced, |old| old.origin));
+    let replaced = finding
+        .replaces
+        .as_ref()
+        .map(|old| resources.get(old).map_or(Origin::Replaced, |old| old.origin));
     let origin = match replaced {
         _ if finding.existed && is_migrated && id.container().is_some() => Origin::Unknown,
         _ if finding.existed => Origin::Existing,
@@ -197,7 +280,8 @@ fn update_entry(
         Some(origin) => origin,
         None => Origin::Created,
     };
-    let entry = resources.entry(id.clone()).or_insert_with(|| Entry { absent: true, ..Entry::default() });
+    let entry =
+        resources.entry(id.clone()).or_insert_with(|| Entry { absent: true, ..Entry::default() });
     if is_first && entry.absent {
         *entry = Entry { origin, ..Entry::default() };
     }
@@ -206,7 +290,11 @@ fn update_entry(
         entry.removal = finding.removal;
     }
     if !finding.existed && declaration.task.module == "user" && id.is_path() {
-        entry.account = declaration.findings.iter().find(|other| other.kind == "user").map(|user| user.claim.id.clone());
+        entry.account = declaration
+            .findings
+            .iter()
+            .find(|other| other.kind == "user")
+            .map(|user| user.claim.id.clone());
     }
     if finding.sets_content || !finding.existed || entry.kind.is_empty() || !id.is_path() {
         entry.kind.clone_from(&finding.kind);
@@ -235,16 +323,26 @@ fn record(declaration: &Declaration, predecessor: Option<&TaskRecord>, run: &str
     if !declaration.changed {
         task.set.clone_from(&predecessor.set);
     }
-    // A task that reports nothing, such as `unarchive` with `creates`, still declares what it created earlier.
+    // A task that reports nothing, such as `unarchive` with `creates`, still declares what it
+    // created earlier.
     let is_silent = task.primary_claims().next().is_none();
     let is_same = predecessor.identity == task.identity && !declaration.has_secrets;
-    let reported: HashSet<&ResourceId> = declaration.findings.iter().map(|finding| &finding.claim.id).collect();
-    let is_placeholder = |claim: &Claim| is_edit(claim) && predecessor.version1_resources.is_some() && !is_silent;
+    let reported: HashSet<&ResourceId> =
+        declaration.findings.iter().map(|finding| &finding.claim.id).collect();
+    let is_placeholder =
+        |claim: &Claim| is_edit(claim) && predecessor.version1_resources.is_some() && !is_silent;
     let is_kept = |claim: &&Claim| {
-        (claim.incidental || is_silent || is_same && claim.id.is_named()) && claim.id.container().is_none() && !is_placeholder(claim)
+        (claim.incidental || is_silent || is_same && claim.id.is_named())
+            && claim.id.container().is_none()
+            && !is_placeholder(claim)
     };
-    let kept = predecessor.claims.iter().filter(is_kept).filter(|claim| !reported.contains(&claim.id));
-    task.claims.extend(kept.map(|claim| Claim { id: claim.id.clone(), incidental: true, aspects: Aspects::default() }));
+    let kept =
+        predecessor.claims.iter().filter(is_kept).filter(|claim| !reported.contains(&claim.id));
+    task.claims.extend(kept.map(|claim| Claim {
+        id: claim.id.clone(),
+        incidental: true,
+        aspects: Aspects::default(),
+    }));
     task
 }
 
@@ -256,26 +354,44 @@ struct Predecessors<'t> {
     unmatched: HashMap<String, Vec<&'t TaskRecord>>,
 }
 
-/// Returns what a task shares with its earlier version: its path if it has one, otherwise its name or its line.
+/// Returns what a task shares with its earlier version: its path if it has one, otherwise its name
+/// or its line.
 fn similarity_keys(task: &TaskRecord) -> Vec<String> {
     let TaskRecord { module, name, place, .. } = task;
     match &task.location {
         Some(location) => vec![format!("{module} at {location}")],
-        None => vec![format!("{module} named {name} in {}", file_of(place)), format!("{module} on {place}")],
+        None => vec![
+            format!("{module} named {name} in {}", file_of(place)),
+            format!("{module} on {place}"),
+        ],
     }
 }
 
 impl<'t> Predecessors<'t> {
     fn new(tasks: &'t [TaskRecord], declarations: &[(usize, &Declaration)]) -> Predecessors<'t> {
-        let rerun: HashSet<&str> = declarations.iter().map(|(_, declaration)| declaration.task.identity.as_str()).collect();
-        let mut index = Predecessors { by_identity: HashMap::new(), by_claim: HashMap::new(), unmatched: HashMap::new() };
-        // Records are taken from the end of each list, so current ones come before dropped ones, each in order.
-        let (dropped, current): (Vec<_>, Vec<_>) = tasks.iter().rev().partition(|task| matches!(task.status, Status::Dropped(_)));
+        let rerun: HashSet<&str> = declarations
+            .iter()
+            .map(|(_, declaration)| declaration.task.identity.as_str())
+            .collect();
+        let mut index = Predecessors {
+            by_identity: HashMap::new(),
+            by_claim: HashMap::new(),
+            unmatched: HashMap::new(),
+        };
+        // Records are taken from the end of each list, so current ones come before dropped ones,
+        // each in order.
+        let (dropped, current): (Vec<_>, Vec<_>) =
+            tasks.iter().rev().partition(|task| matches!(task.status, Status::Dropped(_)));
         for task in dropped.into_iter().chain(current) {
             index.by_identity.entry((&task.module, &task.identity)).or_default().push(task);
-            index.by_claim.extend(task.primary_claims().map(|claim| ((task.module.as_str(), &claim.id), task)));
-            if !rerun.contains(task.identity.as_str()) && !matches!(task.status, Status::Dropped(_)) {
-                similarity_keys(task).into_iter().for_each(|key| index.unmatched.entry(key).or_default().push(task));
+            index.by_claim.extend(
+                task.primary_claims().map(|claim| ((task.module.as_str(), &claim.id), task)),
+            );
+            if !rerun.contains(task.identity.as_str()) && !matches!(task.status, Status::Dropped(_))
+            {
+                similarity_keys(task)
+                    .into_iter()
+                    .for_each(|key| index.unmatched.entry(key).or_default().push(task));
             }
         }
         index
@@ -283,19 +399,28 @@ impl<'t> Predecessors<'t> {
 
     fn find(&mut self, declaration: &'t Declaration) -> Option<&'t TaskRecord> {
         let task = &declaration.task;
-        let mut primary = declaration.findings.iter().filter(|finding| !finding.claim.incidental).peekable();
+        let mut primary =
+            declaration.findings.iter().filter(|finding| !finding.claim.incidental).peekable();
         let is_silent = primary.peek().is_none();
-        let by_claim = primary.find_map(|finding| self.by_claim.get(&(task.module.as_str(), &finding.claim.id)).copied());
+        let by_claim = primary.find_map(|finding| {
+            self.by_claim.get(&(task.module.as_str(), &finding.claim.id)).copied()
+        });
         // Tasks that differ only in a secret have the same identity.
         if declaration.has_secrets && by_claim.is_some() {
             return by_claim;
         }
         let same = self.by_identity.get_mut(&(task.module.as_str(), task.identity.as_str()));
-        let same = same.and_then(|records| if records.len() > 1 { records.pop() } else { records.first().copied() });
+        let same =
+            same.and_then(
+                |records| if records.len() > 1 { records.pop() } else { records.first().copied() },
+            );
         same.or(by_claim).or_else(|| {
-            let is_reworded = is_silent && (!declaration.changed || task.location.is_some()) && task.argument("state") != Some("absent");
+            let is_reworded = is_silent
+                && (!declaration.changed || task.location.is_some())
+                && task.argument("state") != Some("absent");
             let may_write_elsewhere = policy::file_use(&task.module) == policy::FileUse::Companions;
-            let mut keys = similarity_keys(task).into_iter().filter(|_| is_reworded && !may_write_elsewhere);
+            let mut keys =
+                similarity_keys(task).into_iter().filter(|_| is_reworded && !may_write_elsewhere);
             keys.find_map(|key| self.unmatched.get_mut(&key)?.pop())
         })
     }
@@ -311,16 +436,24 @@ struct Replacements<'t> {
 impl<'t> Replacements<'t> {
     fn new(tasks: &'t [TaskRecord]) -> Replacements<'t> {
         let tasks = || tasks.iter().filter(|task| task.status == Status::Declared);
-        let claims = |task: &'t TaskRecord| task.claims.iter().map(|claim| (task.module.as_str(), task.name.as_str(), &claim.id));
+        let claims = |task: &'t TaskRecord| {
+            task.claims.iter().map(|claim| (task.module.as_str(), task.name.as_str(), &claim.id))
+        };
         Replacements {
-            identities: tasks().map(|task| (task.module.as_str(), task.identity.as_str())).collect(),
+            identities: tasks()
+                .map(|task| (task.module.as_str(), task.identity.as_str()))
+                .collect(),
             places: tasks().map(|task| (task.name.as_str(), task.place.as_str())).collect(),
             claims: tasks().flat_map(claims).collect(),
         }
     }
 
     fn has_all_claims_of(&self, old: &TaskRecord) -> bool {
-        !old.claims.is_empty() && old.claims.iter().all(|claim| self.claims.contains(&(&old.module, &old.name, &claim.id)))
+        !old.claims.is_empty()
+            && old
+                .claims
+                .iter()
+                .all(|claim| self.claims.contains(&(&old.module, &old.name, &claim.id)))
     }
 
     /// Returns true if even a partial run has evaluated the task behind this record.

@@ -10,7 +10,8 @@ use std::path::{Path, PathBuf};
 
 pub(super) const VERSION: u32 = 2;
 
-/// The kind of the entry that represents an edit which cannot be located in its file, and therefore not undone.
+/// The kind of the entry that represents an edit which cannot be located in its file, and therefore
+/// not undone.
 pub(super) const EDIT: &str = "edit";
 pub(super) const CRONTAB: &str = "crontab";
 
@@ -70,9 +71,11 @@ pub(super) struct Deployment {
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum ResourceId {
-    /// A file, directory or link, by its absolute path with the links in its parent directories resolved.
+    /// A file, directory or link, by its absolute path with the links in its parent directories
+    /// resolved.
     Path(String),
-    /// A part of a file or crontab. `key` is a digest, because the text that identifies the part may be secret.
+    /// A part of a file or crontab. `key` is a digest, because the text that identifies the part
+    /// may be secret.
     Part { container: Box<ResourceId>, kind: PartKind, key: String },
     /// Any other resource. `key` is the digest of its name.
     Named { kind: String, key: String },
@@ -242,8 +245,9 @@ pub(super) enum Check {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(super) struct Claim {
     pub(super) id: ResourceId,
-    /// True if the task does not name the resource, as with a user's home or a package's dependency. Modules report such a resource only
-    /// when they change it, so the claim is kept from one run to the next.
+    /// True if the task does not name the resource, as with a user's home or a package's
+    /// dependency. Modules report such a resource only when they change it, so the claim is kept
+    /// from one run to the next.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) incidental: bool,
     #[serde(default, skip_serializing_if = "is_default")]
@@ -289,17 +293,29 @@ pub(super) fn digest(text: impl AsRef<[u8]>) -> String {
 
 impl Default for Ledger {
     fn default() -> Ledger {
-        Ledger { version: VERSION, runs: Vec::new(), deployments: Vec::new(), version1_tasks: Vec::new() }
+        Ledger {
+            version: VERSION,
+            runs: Vec::new(),
+            deployments: Vec::new(),
+            version1_tasks: Vec::new(),
+        }
     }
 }
 
 impl Ledger {
     /// Returns the index of a deployment, which is added if it is missing.
     pub(super) fn deployment_index(&mut self, project: &str, host: &str) -> usize {
-        self.deployments.iter().position(|known| known.project == project && known.host == host).unwrap_or_else(|| {
-            self.deployments.push(Deployment { project: project.to_owned(), host: host.to_owned(), ..Deployment::default() });
-            self.deployments.len() - 1
-        })
+        self.deployments
+            .iter()
+            .position(|known| known.project == project && known.host == host)
+            .unwrap_or_else(|| {
+                self.deployments.push(Deployment {
+                    project: project.to_owned(),
+                    host: host.to_owned(),
+                    ..Deployment::default()
+                });
+                self.deployments.len() - 1
+            })
     }
 
     pub(super) fn run(&self, id: &str) -> Option<&version1::Run> {
@@ -341,7 +357,8 @@ impl Deployment {
     }
 
     pub(super) fn remove_unclaimed(&mut self) {
-        let claimed: HashSet<&ResourceId> = self.tasks.iter().flat_map(|task| &task.claims).map(|claim| &claim.id).collect();
+        let claimed: HashSet<&ResourceId> =
+            self.tasks.iter().flat_map(|task| &task.claims).map(|claim| &claim.id).collect();
         let containers: Vec<&ResourceId> = claimed.iter().filter_map(|id| id.container()).collect();
         let needed: HashSet<&ResourceId> = claimed.iter().copied().chain(containers).collect();
         self.resources.retain(|id, _| needed.contains(id));
@@ -349,7 +366,10 @@ impl Deployment {
 
     /// Moves each path for which `new_path` returns a value. If two entries end up with the same
     /// path, the earlier one is kept.
-    pub(super) fn move_paths(&mut self, mut new_path: impl FnMut(&str, &mut Entry) -> Option<String>) {
+    pub(super) fn move_paths(
+        &mut self,
+        mut new_path: impl FnMut(&str, &mut Entry) -> Option<String>,
+    ) {
         let mut moves = std::collections::HashMap::new();
         for (id, entry) in &mut self.resources {
             if let ResourceId::Path(path) = id {
@@ -360,14 +380,18 @@ impl Deployment {
             return;
         }
         let update = |id: &mut ResourceId| {
-            let id = if let ResourceId::Part { container, .. } = id { &mut **container } else { id };
+            let id =
+                if let ResourceId::Part { container, .. } = id { &mut **container } else { id };
             if let ResourceId::Path(path) = id
                 && let Some(new) = moves.get(path)
             {
                 path.clone_from(new);
             }
         };
-        self.tasks.iter_mut().flat_map(|task| &mut task.claims).for_each(|claim| update(&mut claim.id));
+        self.tasks
+            .iter_mut()
+            .flat_map(|task| &mut task.claims)
+            .for_each(|claim| update(&mut claim.id));
         for (mut id, entry) in std::mem::take(&mut self.resources) {
             update(&mut id);
             self.resources.entry(id).or_insert(entry);
@@ -403,7 +427,10 @@ impl ResourceId {
 
 /// Converts the text in a [`ResourceId::Path`] back to a path, which need not be UTF-8.
 pub(super) fn to_path(text: &str) -> PathBuf {
-    <std::ffi::OsString as std::os::unix::ffi::OsStringExt>::from_vec(protocol::byte_text::restored(text)).into()
+    <std::ffi::OsString as std::os::unix::ffi::OsStringExt>::from_vec(
+        protocol::byte_text::restored(text),
+    )
+    .into()
 }
 
 pub(super) fn is_path_kind(kind: &str) -> bool {
@@ -412,7 +439,11 @@ pub(super) fn is_path_kind(kind: &str) -> bool {
 
 impl Content {
     pub(super) fn of_text(text: &str, is_secret: bool) -> Content {
-        Content { digest: Some(digest(text)), text: (!is_secret).then(|| text.to_owned()), mark: None }
+        Content {
+            digest: Some(digest(text)),
+            text: (!is_secret).then(|| text.to_owned()),
+            mark: None,
+        }
     }
 
     pub(super) fn is_text(&self, text: &str) -> bool {
@@ -422,7 +453,12 @@ impl Content {
 
 impl TaskRecord {
     pub(super) fn summary(&self) -> TaskSummary {
-        TaskSummary { name: self.name.clone(), place: self.place.clone(), module: self.module.clone(), identity: self.identity.clone() }
+        TaskSummary {
+            name: self.name.clone(),
+            place: self.place.clone(),
+            module: self.module.clone(),
+            identity: self.identity.clone(),
+        }
     }
 
     pub(super) fn arguments(&self) -> Option<Map> {

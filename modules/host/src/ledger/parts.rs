@@ -45,7 +45,8 @@ pub struct Part {
 const MAX_NAME_CHARS: usize = 60;
 
 impl Part {
-    /// Describes a part by the text that `kind` recognises it by. `noun` and `name` are shown to users.
+    /// Describes a part by the text that `kind` recognises it by. `noun` and `name` are shown to
+    /// users.
     pub fn new(kind: PartKind, key: &str, noun: &'static str, name: &str) -> Part {
         Part { kind, key: key.to_owned(), label: (noun, name.to_owned()), replaces: None }
     }
@@ -53,7 +54,12 @@ impl Part {
     /// Describes one or more whole lines.
     pub fn lines(text: &str) -> Part {
         let lines: Vec<&str> = text.split_inclusive('\n').map(bare).collect();
-        Part::new(PartKind::Lines(lines.len().max(1)), &lines.join("\n"), "line", lines.first().copied().unwrap_or_default())
+        Part::new(
+            PartKind::Lines(lines.len().max(1)),
+            &lines.join("\n"),
+            "line",
+            lines.first().copied().unwrap_or_default(),
+        )
     }
 
     /// Describes a block by its marker lines.
@@ -63,7 +69,10 @@ impl Part {
 
     /// Describes an option of an INI file or a variable of a crontab.
     pub fn setting(section: Option<&str>, name: &str) -> Part {
-        let key = section.map_or_else(|| name.trim().to_owned(), |section| format!("[{}]{}", section.trim(), name.trim()));
+        let key = section.map_or_else(
+            || name.trim().to_owned(),
+            |section| format!("[{}]{}", section.trim(), name.trim()),
+        );
         Part::new(PartKind::Setting, &key, "setting", &key)
     }
 
@@ -91,9 +100,17 @@ fn keys<'t>(kind: &'t PartKind, lines: &'t [&'t str]) -> impl Iterator<Item = Op
     lines.iter().enumerate().map(move |(at, line)| {
         let line = bare(line);
         let is_comment = line.trim_start().starts_with(['#', ';']);
-        let name = || line.split('=').next().map(str::trim).filter(|name| !is_comment && !name.is_empty());
+        let name =
+            || line.split('=').next().map(str::trim).filter(|name| !is_comment && !name.is_empty());
         match kind {
-            PartKind::Lines(count) => Some(lines.get(at..at + count)?.iter().map(|line| bare(line)).collect::<Vec<_>>().join("\n")),
+            PartKind::Lines(count) => Some(
+                lines
+                    .get(at..at + count)?
+                    .iter()
+                    .map(|line| bare(line))
+                    .collect::<Vec<_>>()
+                    .join("\n"),
+            ),
             PartKind::Block(_) => Some(line.to_owned()),
             PartKind::SshKey => Key::parse(line).filter(|_| !is_comment).map(|key| key.content),
             PartKind::CronJob => line.strip_prefix("#Ansible: ").map(str::to_owned),
@@ -104,7 +121,9 @@ fn keys<'t>(kind: &'t PartKind, lines: &'t [&'t str]) -> impl Iterator<Item = Op
                 }
                 None => name().map(|name| Part::setting(section, name).key),
             },
-            PartKind::KernelParameter => name().map(|name| name.trim_start_matches('-').replace('/', ".")),
+            PartKind::KernelParameter => {
+                name().map(|name| name.trim_start_matches('-').replace('/', "."))
+            }
             PartKind::Password => line.split_once(':').map(|(user, _)| user.to_owned()),
             PartKind::Section => section_name(line).map(str::to_owned),
         }
@@ -124,7 +143,10 @@ pub(super) struct PartIndex {
 
 impl PartIndex {
     pub(super) fn new(text: &str) -> PartIndex {
-        PartIndex { lines: text.split_inclusive('\n').map(str::to_owned).collect(), starts: HashMap::new() }
+        PartIndex {
+            lines: text.split_inclusive('\n').map(str::to_owned).collect(),
+            starts: HashMap::new(),
+        }
     }
 
     fn starts(&mut self, kind: &PartKind, key: &str) -> Vec<usize> {
@@ -133,7 +155,8 @@ impl PartIndex {
         let index = self.starts.entry(kind.clone()).or_insert_with(|| {
             let lines: Vec<&str> = self.lines.iter().map(String::as_str).collect();
             let mut index: HashMap<String, Vec<usize>> = HashMap::new();
-            for (at, key) in keys(kind, &lines).enumerate().filter_map(|(at, key)| Some((at, key?))) {
+            for (at, key) in keys(kind, &lines).enumerate().filter_map(|(at, key)| Some((at, key?)))
+            {
                 index.entry(digest(key)).or_default().push(at);
             }
             index
@@ -149,28 +172,42 @@ impl PartIndex {
             PartKind::Lines(count) => starts.last().map(|at| *at..at + count).into_iter().collect(),
             PartKind::Block(end) => {
                 let ends = self.starts(kind, end);
-                let block = |start: &usize| ends.iter().find(|end| *end > start).map(|end| *start..end + 1);
+                let block =
+                    |start: &usize| ends.iter().find(|end| *end > start).map(|end| *start..end + 1);
                 starts.iter().rev().find_map(block).into_iter().collect()
             }
             PartKind::CronJob => {
-                let has_job = |at: usize| self.lines.get(at + 1).is_some_and(|next| !next.starts_with("#Ansible: "));
+                let has_job = |at: usize| {
+                    self.lines.get(at + 1).is_some_and(|next| !next.starts_with("#Ansible: "))
+                };
                 starts.into_iter().map(|at| at..at + 1 + usize::from(has_job(at))).collect()
             }
             PartKind::Section => {
-                let length = |at: usize| self.lines[at + 1..].iter().take_while(|line| section_name(line).is_none()).count();
+                let length = |at: usize| {
+                    self.lines[at + 1..]
+                        .iter()
+                        .take_while(|line| section_name(line).is_none())
+                        .count()
+                };
                 starts.into_iter().map(|at| at..at + 1 + length(at)).collect()
             }
             _ => starts.into_iter().map(|at| at..at + 1).collect(),
         }
     }
 
-    /// Returns the text of a part, without line endings and trailing blank lines. Both change when another part is added after it.
+    /// Returns the text of a part, without line endings and trailing blank lines. Both change when
+    /// another part is added after it.
     pub(super) fn text_of(&self, ranges: &[Range<usize>]) -> String {
-        let lines: Vec<&str> = ranges.iter().flat_map(|range| &self.lines[range.clone()]).map(|line| bare(line)).collect();
+        let lines: Vec<&str> = ranges
+            .iter()
+            .flat_map(|range| &self.lines[range.clone()])
+            .map(|line| bare(line))
+            .collect();
         lines.join("\n").trim_end_matches('\n').to_owned()
     }
 
-    /// Returns the whole text with a part removed, or replaced by `text`. The replacement of a missing part is appended.
+    /// Returns the whole text with a part removed, or replaced by `text`. The replacement of a
+    /// missing part is appended.
     pub(super) fn with_part(&self, ranges: &[Range<usize>], text: Option<&str>) -> String {
         let mut lines = self.lines.clone();
         for range in ranges.iter().rev() {
@@ -190,7 +227,9 @@ impl PartIndex {
 
     /// Returns true if only blank lines and the headers of empty sections are left.
     pub(super) fn is_empty(&self) -> bool {
-        self.lines.iter().all(|line| line.trim().is_empty() || section_name(line).is_some() && line.trim_end().ends_with(']'))
+        self.lines.iter().all(|line| {
+            line.trim().is_empty() || section_name(line).is_some() && line.trim_end().ends_with(']')
+        })
     }
 }
 
@@ -205,11 +244,27 @@ mod tests {
             (Part::lines("a"), "a\r\nab\r\na\r\n", "a\r\nab\r\n"),
             (Part::lines("a\nb\n"), "a\nc\na\nb", "a\nc\n"),
             (Part::block("<", ">"), "x\n<\n1\n>\n>\n", "x\n>\n"),
-            (key("BBB"), "# ssh-rsa BBB\nno-pty ssh-rsa BBB b\nssh-rsa AAA BBB\n", "# ssh-rsa BBB\nssh-rsa AAA BBB\n"),
-            (Part::new(PartKind::CronJob, "a", "", ""), "#Ansible: a\n@daily a\n#Ansible: ab\n@daily b\n", "#Ansible: ab\n@daily b\n"),
-            (Part::setting(Some("b"), "x"), "x=0\n[a]\nx=1\n[b]\n;x=2\nx = 3\n", "x=0\n[a]\nx=1\n[b]\n;x=2\n"),
+            (
+                key("BBB"),
+                "# ssh-rsa BBB\nno-pty ssh-rsa BBB b\nssh-rsa AAA BBB\n",
+                "# ssh-rsa BBB\nssh-rsa AAA BBB\n",
+            ),
+            (
+                Part::new(PartKind::CronJob, "a", "", ""),
+                "#Ansible: a\n@daily a\n#Ansible: ab\n@daily b\n",
+                "#Ansible: ab\n@daily b\n",
+            ),
+            (
+                Part::setting(Some("b"), "x"),
+                "x=0\n[a]\nx=1\n[b]\n;x=2\nx = 3\n",
+                "x=0\n[a]\nx=1\n[b]\n;x=2\n",
+            ),
             (Part::setting(None, "x"), "x=0\n[a]\nx=1\n", "[a]\nx=1\n"),
-            (Part::new(PartKind::KernelParameter, "vm.a", "", ""), "vm/a = 1\nvm.ab=2\n", "vm.ab=2\n"),
+            (
+                Part::new(PartKind::KernelParameter, "vm.a", "", ""),
+                "vm/a = 1\nvm.ab=2\n",
+                "vm.ab=2\n",
+            ),
             (Part::new(PartKind::Password, "ann", "", ""), "ann:x\nanne:y\n", "anne:y\n"),
             (Part::new(PartKind::Section, "a", "", ""), "[a]\nx=1\n\n[b]\ny=2\n", "[b]\ny=2\n"),
         ] {
@@ -223,6 +278,10 @@ mod tests {
     #[test]
     fn a_block_without_its_end_marker_is_not_found() {
         let part = Part::block("<", ">");
-        assert!(PartIndex::new(">\n<\nrest of the file\n").find(&part.kind, &digest(&part.key)).is_empty());
+        assert!(
+            PartIndex::new(">\n<\nrest of the file\n")
+                .find(&part.kind, &digest(&part.key))
+                .is_empty()
+        );
     }
 }

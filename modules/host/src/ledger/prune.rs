@@ -1,9 +1,13 @@
 //! Finds the resources that a project no longer declares, and decides which of them may be removed.
 //!
-//! Whether a resource has changed since it was recorded is checked later, immediately before its removal.
+//! Whether a resource has changed since it was recorded is checked later, immediately before its
+//! removal.
 
 use super::compare::{self, Containers};
-use super::model::{CRONTAB, Claim, Deployment, EDIT, Entry, Ledger, Origin, Removal, ResourceId, Status, TaskRecord, TaskSummary};
+use super::model::{
+    CRONTAB, Claim, Deployment, EDIT, Entry, Ledger, Origin, Removal, ResourceId, Status,
+    TaskRecord, TaskSummary,
+};
 use super::policy;
 use super::replay::{self, RunModule};
 use super::secret_names::MASK;
@@ -79,15 +83,25 @@ impl Orphan {
 
     /// Returns true if its `change_name` is a secret as a whole.
     pub fn has_secret_name(&self) -> bool {
-        !self.id.is_path() && !self.id.container().is_some_and(ResourceId::is_path) && self.label.contains(MASK)
+        !self.id.is_path()
+            && !self.id.container().is_some_and(ResourceId::is_path)
+            && self.label.contains(MASK)
     }
 
     /// Orders removals so that nothing is removed while another orphan still needs it.
     fn phase(&self) -> (u8, std::cmp::Reverse<usize>) {
         let phase = match (self.entry.kind.as_str(), self.id.path()) {
-            (_, Some(path)) if super::removal::unit_name(&path).is_some() && self.entry.kind != "directory" => 1,
+            (_, Some(path))
+                if super::removal::unit_name(&path).is_some() && self.entry.kind != "directory" =>
+            {
+                1
+            }
             // Removing a part first would make its file look changed.
-            ("file" | "link", _) if self.entry.removal != Removal::IfEmpty && self.entry.account.is_none() => 2,
+            ("file" | "link", _)
+                if self.entry.removal != Removal::IfEmpty && self.entry.account.is_none() =>
+            {
+                2
+            }
             _ if self.id.container().is_some() => 3,
             (CRONTAB, _) => 4,
             ("user", _) => 5,
@@ -124,7 +138,8 @@ impl<'a> Needs<'a> {
             parts: HashMap::new(),
             occupied: HashMap::new(),
         };
-        let is_present = |claim: &&Claim| deployment.resources.get(&claim.id).is_some_and(|entry| !entry.absent);
+        let is_present =
+            |claim: &&Claim| deployment.resources.get(&claim.id).is_some_and(|entry| !entry.absent);
         for claim in tasks.flat_map(|task| &task.claims).filter(is_present) {
             needs.whole_files.extend(claim.aspects.content.then_some(&claim.id));
             if !needs.ids.insert(&claim.id) {
@@ -133,9 +148,16 @@ impl<'a> Needs<'a> {
             if let Some(container) = claim.id.container() {
                 needs.parts.entry(container).or_default().push(&claim.id);
             } else if let Some(path) = claim.id.path() {
-                let new = path.ancestors().skip(1).take_while(|parent| !needs.parent_directories.contains(*parent));
+                let new = path
+                    .ancestors()
+                    .skip(1)
+                    .take_while(|parent| !needs.parent_directories.contains(*parent));
                 needs.parent_directories.extend(new.map(Path::to_path_buf).collect::<Vec<_>>());
-                needs.paths_by_name.entry(path.file_name().unwrap_or_default().to_owned()).or_default().push(path);
+                needs
+                    .paths_by_name
+                    .entry(path.file_name().unwrap_or_default().to_owned())
+                    .or_default()
+                    .push(path);
             }
         }
         needs
@@ -143,32 +165,57 @@ impl<'a> Needs<'a> {
 
     /// Returns what the current and the skipped tasks of a deployment need.
     pub(super) fn of_remaining_tasks(deployment: &'a Deployment) -> Needs<'a> {
-        Needs::new(deployment, deployment.tasks.iter().filter(|task| !matches!(task.status, Status::Dropped(_))))
+        Needs::new(
+            deployment,
+            deployment.tasks.iter().filter(|task| !matches!(task.status, Status::Dropped(_))),
+        )
     }
 
     /// Returns true if these tasks need the resource `id` of `owner`.
-    pub(super) fn include(&mut self, host: &mut Host, containers: &mut Containers, owner: &Deployment, id: &ResourceId) -> bool {
+    pub(super) fn include(
+        &mut self,
+        host: &mut Host,
+        containers: &mut Containers,
+        owner: &Deployment,
+        id: &ResourceId,
+    ) -> bool {
         if self.ids.contains(id) {
             return true;
         }
         if let Some(path) = id.path() {
             // A bind mount gives a directory a second path that no link reveals.
-            let directory = |path: &Path| std::fs::metadata(path.parent()?).ok().map(|stat| (stat.dev(), stat.ino()));
-            let mut namesakes = self.paths_by_name.get(path.file_name().unwrap_or_default()).into_iter().flatten().peekable();
+            let directory = |path: &Path| {
+                std::fs::metadata(path.parent()?).ok().map(|stat| (stat.dev(), stat.ino()))
+            };
+            let mut namesakes = self
+                .paths_by_name
+                .get(path.file_name().unwrap_or_default())
+                .into_iter()
+                .flatten()
+                .peekable();
             let own_directory = namesakes.peek().and_then(|_| directory(&path));
             return self.parent_directories.contains(&path)
-                || own_directory.is_some() && namesakes.any(|other| directory(other) == own_directory);
+                || own_directory.is_some()
+                    && namesakes.any(|other| directory(other) == own_directory);
         }
         let Some(container) = id.container() else { return false };
-        let Some((&container, parts)) = self.parts.get_key_value(container).filter(|_| !self.whole_files.contains(container)) else {
+        let Some((&container, parts)) =
+            self.parts.get_key_value(container).filter(|_| !self.whole_files.contains(container))
+        else {
             return self.whole_files.contains(container);
         };
         // The same text may now be declared by another module, or inside a block.
-        let mut lines = |deployment, id| containers.find(host, deployment, id).ok().flatten().map(|found| found.ranges).unwrap_or_default();
-        let occupied = self
-            .occupied
-            .entry(container)
-            .or_insert_with(|| parts.iter().flat_map(|part| lines(self.deployment, part)).flatten().collect());
+        let mut lines = |deployment, id| {
+            containers
+                .find(host, deployment, id)
+                .ok()
+                .flatten()
+                .map(|found| found.ranges)
+                .unwrap_or_default()
+        };
+        let occupied = self.occupied.entry(container).or_insert_with(|| {
+            parts.iter().flat_map(|part| lines(self.deployment, part)).flatten().collect()
+        });
         lines(owner, id).into_iter().flatten().any(|line| occupied.contains(&line))
     }
 }
@@ -188,7 +235,8 @@ struct Search<'a> {
 }
 
 impl Ledger {
-    /// Returns the orphans of a deployment into which `run` was merged, in the order in which to remove them.
+    /// Returns the orphans of a deployment into which `run` was merged, in the order in which to
+    /// remove them.
     pub(super) fn orphans(
         &self,
         host: &mut Host,
@@ -200,7 +248,10 @@ impl Ledger {
         let deployment = &self.deployments[index];
         let mut claimants: IndexMap<&ResourceId, Vec<(&TaskRecord, &Claim)>> = IndexMap::new();
         for task in deployment.tasks.iter().rev().filter(|task| task.status != Status::Declared) {
-            task.claims.iter().rev().for_each(|claim| claimants.entry(&claim.id).or_default().push((task, claim)));
+            task.claims
+                .iter()
+                .rev()
+                .for_each(|claim| claimants.entry(&claim.id).or_default().push((task, claim)));
         }
         if claimants.is_empty() {
             return Vec::new();
@@ -213,14 +264,27 @@ impl Ledger {
             declarations,
             containers: Containers::default(),
             declared: Needs::new(deployment, deployment.declared_tasks()),
-            skipped: Needs::new(deployment, deployment.tasks.iter().filter(|task| matches!(task.status, Status::Skipped(_)))),
+            skipped: Needs::new(
+                deployment,
+                deployment.tasks.iter().filter(|task| matches!(task.status, Status::Skipped(_))),
+            ),
             others: others.map(Needs::of_remaining_tasks).collect(),
             link_targets: link_targets(host, deployment, declarations),
         };
-        let mut orphans: Vec<Orphan> = claimants.iter().filter_map(|(id, claims)| search.orphan(host, modules, id, claims)).collect();
-        let unit_files = orphans.iter().filter(|orphan| orphan.retention.is_none()).filter_map(|orphan| orphan.id.path());
-        let units: HashSet<String> = unit_files.filter_map(|path| super::removal::unit_name(&path)).collect();
-        for orphan in orphans.iter_mut().filter(|orphan| orphan.entry.kind == "unit" && units.contains(&orphan.entry.name)) {
+        let mut orphans: Vec<Orphan> = claimants
+            .iter()
+            .filter_map(|(id, claims)| search.orphan(host, modules, id, claims))
+            .collect();
+        let unit_files = orphans
+            .iter()
+            .filter(|orphan| orphan.retention.is_none())
+            .filter_map(|orphan| orphan.id.path());
+        let units: HashSet<String> =
+            unit_files.filter_map(|path| super::removal::unit_name(&path)).collect();
+        for orphan in orphans
+            .iter_mut()
+            .filter(|orphan| orphan.entry.kind == "unit" && units.contains(&orphan.entry.name))
+        {
             // The unit is removed with its file.
             orphan.retention = Some(Retention::forever(""));
         }
@@ -229,23 +293,40 @@ impl Ledger {
     }
 }
 
-fn link_targets(host: &mut Host, deployment: &Deployment, declarations: &[Declaration]) -> HashSet<ResourceId> {
-    let mut ids: HashSet<ResourceId> = declarations.iter().flat_map(|declaration| declaration.links.iter().cloned()).collect();
-    let is_link = |id: &&ResourceId| deployment.resources.get(*id).is_some_and(|entry| entry.kind == "link" && !entry.absent);
+fn link_targets(
+    host: &mut Host,
+    deployment: &Deployment,
+    declarations: &[Declaration],
+) -> HashSet<ResourceId> {
+    let mut ids: HashSet<ResourceId> =
+        declarations.iter().flat_map(|declaration| declaration.links.iter().cloned()).collect();
+    let is_link = |id: &&ResourceId| {
+        deployment.resources.get(*id).is_some_and(|entry| entry.kind == "link" && !entry.absent)
+    };
     for link in deployment.declared_ids().into_iter().filter(is_link).filter_map(ResourceId::path) {
         let mut chain = Vec::new();
         let target = host.files().resolve_by(&link, true, &mut chain).ok();
-        ids.extend(chain.iter().map(|(link, _)| link).chain(&target).map(|path| ResourceId::of_path(path)));
+        ids.extend(
+            chain.iter().map(|(link, _)| link).chain(&target).map(|path| ResourceId::of_path(path)),
+        );
     }
     ids
 }
 
 impl Search<'_> {
-    fn orphan(&mut self, host: &mut Host, modules: RunModule<'_>, id: &ResourceId, claims: &[(&TaskRecord, &Claim)]) -> Option<Orphan> {
+    fn orphan(
+        &mut self,
+        host: &mut Host,
+        modules: RunModule<'_>,
+        id: &ResourceId,
+        claims: &[(&TaskRecord, &Claim)],
+    ) -> Option<Orphan> {
         let deployment = self.deployment;
         let entry = deployment.resources.get(id).filter(|entry| !entry.absent)?;
         let &(task, claim) = claims.first()?;
-        if self.declared.include(host, &mut self.containers, deployment, id) || !self.containers.may_exist(host, deployment, id, entry) {
+        if self.declared.include(host, &mut self.containers, deployment, id)
+            || !self.containers.may_exist(host, deployment, id, entry)
+        {
             return None;
         }
         let is_companion = claim.incidental && task.primary_claims().next().is_some();
@@ -257,9 +338,14 @@ impl Search<'_> {
         } else {
             self.retention(host, modules, id, entry, task)
         };
-        let container = id.container().and_then(|container| deployment.resources.get_key_value(container));
-        let handlers: indexmap::IndexSet<&(String, String)> = claims.iter().flat_map(|(task, _)| &task.handlers).collect();
-        let unit = id.path().and_then(|path| super::removal::unit_name(&path)).map(|unit| ResourceId::named("unit", &unit));
+        let container =
+            id.container().and_then(|container| deployment.resources.get_key_value(container));
+        let handlers: indexmap::IndexSet<&(String, String)> =
+            claims.iter().flat_map(|(task, _)| &task.handlers).collect();
+        let unit = id
+            .path()
+            .and_then(|path| super::removal::unit_name(&path))
+            .map(|unit| ResourceId::named("unit", &unit));
         // Only the removal of a named resource or a unit needs the task's arguments.
         let needs_arguments = id.is_named() || unit.is_some();
         Some(Orphan {
@@ -282,7 +368,9 @@ impl Search<'_> {
                 accepted: task.accepted.iter().filter(|_| needs_arguments).cloned().collect(),
                 ..TaskRecord::default()
             },
-            is_unit_declared: unit.is_some_and(|unit| self.declared.ids.contains(&unit) || self.skipped.ids.contains(&unit)),
+            is_unit_declared: unit.is_some_and(|unit| {
+                self.declared.ids.contains(&unit) || self.skipped.ids.contains(&unit)
+            }),
         })
     }
 
@@ -301,32 +389,54 @@ impl Search<'_> {
         }
         for needs in &mut self.others {
             // A directory that holds another project's files stays because it is not empty.
-            if (entry.kind != "directory" || needs.ids.contains(id)) && needs.include(host, &mut self.containers, deployment, id) {
+            if (entry.kind != "directory" || needs.ids.contains(id))
+                && needs.include(host, &mut self.containers, deployment, id)
+            {
                 let Deployment { project, host: name, .. } = needs.deployment;
-                let other = if *project == deployment.project { format!("the host {name}") } else { format!("the project {project}") };
+                let other = if *project == deployment.project {
+                    format!("the host {name}")
+                } else {
+                    format!("the project {project}")
+                };
                 return Some(Retention::for_now(format!("{other} declares it too")));
             }
         }
-        let cannot_undo = || Some(Retention::forever(format!("prune cannot undo the module `{}`", task.module)));
+        let cannot_undo =
+            || Some(Retention::forever(format!("prune cannot undo the module `{}`", task.module)));
         match entry.origin {
             _ if matches!(entry.kind.as_str(), "unit" | "service") => {
-                return Some(Retention::forever("prune only stops a service whose unit file this project created"));
+                return Some(Retention::forever(
+                    "prune only stops a service whose unit file this project created",
+                ));
             }
             Origin::Unknown => {
-                return Some(Retention::forever("the record from an earlier release does not prove that this project created it"));
+                return Some(Retention::forever(
+                    "the record from an earlier release does not prove that this project created it",
+                ));
             }
             Origin::Existing => return Some(Retention::forever("it was there before")),
-            Origin::Replaced => return Some(Retention::forever("it replaced a line that was there before")),
+            Origin::Replaced => {
+                return Some(Retention::forever("it replaced a line that was there before"));
+            }
             Origin::Created => {}
         }
         match entry.kind.as_str() {
             "user" | "group" | CRONTAB => None,
-            "package" if policy::installs_packages(&task.module) => package_retention(host, entry, task),
+            "package" if policy::installs_packages(&task.module) => {
+                package_retention(host, entry, task)
+            }
             _ if id.is_named() && policy::inverse_argument(&task.module).is_none() => cannot_undo(),
-            _ if id.is_named() => task.args.is_none().then(|| Retention::forever("its arguments are secret, so they were not recorded")),
+            _ if id.is_named() => task
+                .args
+                .is_none()
+                .then(|| Retention::forever("its arguments are secret, so they were not recorded")),
             _ if id.is_path() && entry.removal == Removal::Never => cannot_undo(),
-            _ if self.link_targets.contains(id) => Some(Retention::for_now("a declared path leads to it")),
-            _ => self.task_that_needs(host, modules, id).map(|name| Retention::for_now(format!("the task `{name}` relies on it"))),
+            _ if self.link_targets.contains(id) => {
+                Some(Retention::for_now("a declared path leads to it"))
+            }
+            _ => self
+                .task_that_needs(host, modules, id)
+                .map(|name| Retention::for_now(format!("the task `{name}` relies on it"))),
         }
     }
 
@@ -343,12 +453,26 @@ impl Search<'_> {
     /// Returns a current task that would restore a file or part, such as a `mount` task for its
     /// line in `/etc/fstab`. A module with nothing to change may not report the file, so the tasks
     /// that used the file are planned again without the resource.
-    fn task_that_needs(&self, host: &mut Host, modules: RunModule<'_>, id: &ResourceId) -> Option<String> {
+    fn task_that_needs(
+        &self,
+        host: &mut Host,
+        modules: RunModule<'_>,
+        id: &ResourceId,
+    ) -> Option<String> {
         let file = id.container().unwrap_or(id);
         let uses_file = |declaration: &&Declaration| {
-            let has_parts = declaration.findings.iter().any(|finding| finding.claim.id.container().is_some());
-            let edits = || id != file && declaration.findings.iter().any(|finding| finding.claim.id == *file && finding.claim.incidental);
-            declaration.owner.is_some() && !has_parts && (declaration.reads.contains(file) || edits())
+            let has_parts =
+                declaration.findings.iter().any(|finding| finding.claim.id.container().is_some());
+            let edits = || {
+                id != file
+                    && declaration
+                        .findings
+                        .iter()
+                        .any(|finding| finding.claim.id == *file && finding.claim.incidental)
+            };
+            declaration.owner.is_some()
+                && !has_parts
+                && (declaration.reads.contains(file) || edits())
         };
         let (path, entry) = file.path().zip(self.deployment.resources.get(id))?;
         let restores = |declaration: &&Declaration| {
@@ -356,12 +480,17 @@ impl Search<'_> {
             let overlay = host.overlay.clone();
             host.begin(false, Vec::new());
             let is_restored = super::removal::delete(host, id, &path, "").is_ok()
-                && replay::plan(host, modules, &declaration.task, &declaration.task.module, &args).is_ok()
+                && replay::plan(host, modules, &declaration.task, &declaration.task.module, &args)
+                    .is_ok()
                 && Containers::default().may_exist(host, self.deployment, id, entry);
             host.overlay = overlay;
             is_restored
         };
-        self.declarations.iter().filter(uses_file).find(restores).map(|declaration| declaration.task.name.clone())
+        self.declarations
+            .iter()
+            .filter(uses_file)
+            .find(restores)
+            .map(|declaration| declaration.task.name.clone())
     }
 }
 
@@ -371,7 +500,9 @@ fn package_retention(host: &mut Host, entry: &Entry, task: &TaskRecord) -> Optio
     }
     let unclear = host.packages().of_unclear_architecture(task.version1_resources.as_deref()?);
     let is_unclear = unclear.iter().any(|resource| resource.name == entry.name);
-    is_unclear.then(|| Retention::forever("the ledger does not say for which architecture it was installed"))
+    is_unclear.then(|| {
+        Retention::forever("the ledger does not say for which architecture it was installed")
+    })
 }
 
 /// Returns the name to remove a resource by: the name in its task, unless that now resolves
@@ -380,14 +511,20 @@ fn change_name(host: &mut Host, (id, entry): (&ResourceId, &Entry)) -> String {
     match id.path() {
         Some(path) if leads_to(host, &entry.name, &path) => entry.name.clone(),
         Some(path) => shown_path(&path),
-        None if entry.name.contains(MASK) => {
-            compare::account_name(host, id, &entry.name).ok().flatten().unwrap_or_else(|| entry.name.clone())
-        }
+        None if entry.name.contains(MASK) => compare::account_name(host, id, &entry.name)
+            .ok()
+            .flatten()
+            .unwrap_or_else(|| entry.name.clone()),
         None => entry.name.clone(),
     }
 }
 
 pub(super) fn leads_to(host: &mut Host, name: &str, path: &Path) -> bool {
     let name = Path::new(name);
-    name == path || name.is_absolute() && host.files().resolve_by(name, false, &mut Vec::new()).is_ok_and(|resolved| resolved == path)
+    name == path
+        || name.is_absolute()
+            && host
+                .files()
+                .resolve_by(name, false, &mut Vec::new())
+                .is_ok_and(|resolved| resolved == path)
 }

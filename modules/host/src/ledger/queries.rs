@@ -26,11 +26,13 @@ const ANSWER: &str = "ledger";
 pub enum Query {
     /// Returns the [`Summary`] for an inventory host.
     Summary(String),
-    /// Returns the [`DriftReport`](super::DriftReport) for an inventory host, and optionally only one project.
+    /// Returns the [`DriftReport`](super::DriftReport) for an inventory host, and optionally only
+    /// one project.
     Drift(String, Option<String>),
     /// Returns the [`Inspection`] of the ledger as it would be if the run ended now.
     Inspect(RunReport),
-    /// Returns the indexes of those orphans from another user's ledger that this run or this ledger still needs.
+    /// Returns the indexes of those orphans from another user's ledger that this run or this ledger
+    /// still needs.
     Needed(RunReport, Vec<Orphan>),
     /// Removes the orphans of one task, and returns a [`KeptResource`] for each one that is kept.
     Remove {
@@ -63,7 +65,8 @@ pub struct RunReport {
     pub delegated_tasks: BTreeSet<String>,
     /// The names of the plays that the host took part in.
     pub plays: BTreeSet<String>,
-    /// True if the host was reached over several connections, so that one user may have several agents.
+    /// True if the host was reached over several connections, so that one user may have several
+    /// agents.
     pub has_several_connections: bool,
     /// True if the user interrupted it, and is waiting for it to end.
     pub is_interrupted: bool,
@@ -85,7 +88,8 @@ pub struct Summary {
 pub struct Inspection {
     /// The user whose ledger it is.
     pub user: String,
-    /// The resources that the run did not declare, in the order in which to remove them. Empty unless the run is complete.
+    /// The resources that the run did not declare, in the order in which to remove them. Empty
+    /// unless the run is complete.
     pub orphans: Vec<Orphan>,
     /// How many resources the project had before the run.
     pub managed: usize,
@@ -132,17 +136,22 @@ impl RunReport {
 }
 
 pub(super) fn encode(value: &impl Serialize) -> Value {
-    // Derived serialisation into memory cannot fail. If it did, the receiver would reject the empty message.
+    // Derived serialisation into memory cannot fail. If it did, the receiver would reject the empty
+    // message.
     STANDARD.encode(rmp_serde::to_vec_named(value).unwrap_or_default()).into()
 }
 
 fn decode<T: DeserializeOwned>(value: Option<&Value>) -> Result<T, String> {
-    let bytes = STANDARD.decode(value.and_then(Value::as_str).unwrap_or_default()).map_err(|error| error.to_string())?;
-    rmp_serde::from_slice(&bytes).map_err(|error| format!("a message about the ledger cannot be read: {error}"))
+    let bytes = STANDARD
+        .decode(value.and_then(Value::as_str).unwrap_or_default())
+        .map_err(|error| error.to_string())?;
+    rmp_serde::from_slice(&bytes)
+        .map_err(|error| format!("a message about the ledger cannot be read: {error}"))
 }
 
 impl Query {
-    /// Builds the request that carries this query. `live` is false in a plan, whose changes the answer then takes into account.
+    /// Builds the request that carries this query. `live` is false in a plan, whose changes the
+    /// answer then takes into account.
     pub fn request(&self, id: u64, live: bool) -> Request {
         let mut request = Request { id, module: "ping".into(), live, ..Request::default() };
         request.args.insert(QUERY_ARGUMENT.into(), encode(self));
@@ -176,7 +185,8 @@ pub(super) fn with_answer(mut response: Response, answer: &impl Serialize) -> Re
 
 /// Returns true if `RunLog::answer` handles this request.
 pub fn is_query(request: &Request) -> bool {
-    request.args.contains_key(QUERY_ARGUMENT) || request.undo.as_ref().is_some_and(|undo| !undo.disturbs)
+    request.args.contains_key(QUERY_ARGUMENT)
+        || request.undo.as_ref().is_some_and(|undo| !undo.disturbs)
 }
 
 /// Returns true if a query may run modules that the core agent lacks.

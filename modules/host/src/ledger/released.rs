@@ -17,7 +17,8 @@ pub fn read() -> Result<Ledger, String> {
 
 /// Returns true if this process is not root and root has a ledger on this host.
 pub fn is_kept_by_root() -> bool {
-    !rustix::process::geteuid().is_root() && std::fs::exists("/var/lib/engine/ledger.json").unwrap_or(false)
+    !rustix::process::geteuid().is_root()
+        && std::fs::exists("/var/lib/engine/ledger.json").unwrap_or(false)
 }
 
 /// Records a finished run and its tasks (`seen`) in the ledger, and drops the resources that were
@@ -26,11 +27,15 @@ pub fn is_kept_by_root() -> bool {
 /// # Errors
 /// Returns the path and the reason if the ledger cannot be written.
 pub fn close(run: Run, seen: Vec<Seen>, undone: &[Undone]) -> Result<(), String> {
-    storage::record_past_run(run, &seen.into_iter().map(version1::declaration_of).collect::<Vec<_>>(), undone)
+    storage::record_past_run(
+        run,
+        &seen.into_iter().map(version1::declaration_of).collect::<Vec<_>>(),
+        undone,
+    )
 }
 
-/// Returns the ledger's tasks and resources that the project would not declare any more if the run ended with the tasks `seen`. The ledger
-/// is not changed.
+/// Returns the ledger's tasks and resources that the project would not declare any more if the run
+/// ended with the tasks `seen`. The ledger is not changed.
 pub fn undeclared(user: &str, run: &Run, seen: Vec<Seen>) -> Undeclared {
     let (ledger, damaged) = match read() {
         Ok(ledger) => (ledger, None),
@@ -38,17 +43,46 @@ pub fn undeclared(user: &str, run: &Run, seen: Vec<Seen>) -> Undeclared {
     };
     let is_own = |task: &&Task| {
         run.hosts.iter().any(|host| {
-            let formerly = || host.formerly.iter().any(|name| (&name.project, &name.host) == (&task.project, &task.host));
+            let formerly = || {
+                host.formerly
+                    .iter()
+                    .any(|name| (&name.project, &name.host) == (&task.project, &task.host))
+            };
             (&run.project, &host.host) == (&task.project, &task.host) || formerly()
         })
     };
-    let managed = ledger.tasks.iter().filter(is_own).flat_map(|task| &task.resources).filter(|resource| !resource.absent).count();
+    let managed = ledger
+        .tasks
+        .iter()
+        .filter(is_own)
+        .flat_map(|task| &task.resources)
+        .filter(|resource| !resource.absent)
+        .count();
     let (known, names) = (ledger.tasks.iter().filter(is_own).count(), ledger.known_as(run, &seen));
     let (tasks, others) = ledger.clone().undeclared(run, seen);
-    let (doubtful, tasks): (Vec<Task>, Vec<Task>) = tasks.into_iter().partition(|task| ledger.is_doubtful(run, task));
-    let of = |tasks: &[Task]| tasks.iter().flat_map(|task| &task.resources).filter(|r| r.made && still_exists(r)).cloned().collect();
+    let (doubtful, tasks): (Vec<Task>, Vec<Task>) =
+        tasks.into_iter().partition(|task| ledger.is_doubtful(run, task));
+    let of = |tasks: &[Task]| {
+        tasks
+            .iter()
+            .flat_map(|task| &task.resources)
+            .filter(|r| r.made && still_exists(r))
+            .cloned()
+            .collect()
+    };
     let (left, doubtful) = (of(&tasks), of(&doubtful));
-    Undeclared { user: user.to_owned(), tasks, others, managed, left, doubtful, known, names, roots: is_kept_by_root(), damaged }
+    Undeclared {
+        user: user.to_owned(),
+        tasks,
+        others,
+        managed,
+        left,
+        doubtful,
+        known,
+        names,
+        roots: is_kept_by_root(),
+        damaged,
+    }
 }
 
 /// Returns the ledger's project and host names, in the `names` field of an otherwise empty
@@ -74,18 +108,26 @@ pub fn rename(project: &str, to: Option<&str>) -> Result<usize, String> {
     storage::rename(project, to)
 }
 
-/// Drops content differences from the changes of a task replayed from the ledger, for files that are still as the last run left them: a
-/// later task of that run may have edited them further.
+/// Drops content differences from the changes of a task replayed from the ledger, for files that
+/// are still as the last run left them: a later task of that run may have edited them further.
 pub fn retain_touched(changes: &mut Vec<Change>) {
-    let is_text =
-        |change: &Change| change.kind == "file" && change.action == Action::Update && change.fields.iter().any(|f| f.name == "content");
+    let is_text = |change: &Change| {
+        change.kind == "file"
+            && change.action == Action::Update
+            && change.fields.iter().any(|f| f.name == "content")
+    };
     if !changes.iter().any(is_text) {
         return;
     }
     let Ok(ledger) = read() else { return };
     let left = |name: &str| {
-        let resources = ledger.tasks.iter().filter(|task| task.dropped.is_none()).flat_map(|task| &task.resources);
-        let mut marked = resources.filter(|resource| resource.name == name && resource.mark.is_some());
+        let resources = ledger
+            .tasks
+            .iter()
+            .filter(|task| task.dropped.is_none())
+            .flat_map(|task| &task.resources);
+        let mut marked =
+            resources.filter(|resource| resource.name == name && resource.mark.is_some());
         marked.any(|resource| mark(resource) == resource.mark)
     };
     changes.retain_mut(|change| {
@@ -97,7 +139,8 @@ pub fn retain_touched(changes: &mut Vec<Change>) {
     });
 }
 
-/// Returns a file resource's size and mtime, to detect later edits; `None` for other kinds and for absent files.
+/// Returns a file resource's size and mtime, to detect later edits; `None` for other kinds and for
+/// absent files.
 pub fn mark(resource: &Resource) -> Option<String> {
     if resource.kind != "file" || resource.absent {
         return None;

@@ -18,8 +18,12 @@ use std::path::Path;
 const CHANGED: &str = "it was changed since";
 /// The maximum number of entries to list when a non-empty directory is kept.
 const MAX_NAMED_ENTRIES: usize = 3;
-const UNIT_DIRECTORIES: [&str; 4] =
-    ["/etc/systemd/system", "/lib/systemd/system", "/usr/lib/systemd/system", "/usr/local/lib/systemd/system"];
+const UNIT_DIRECTORIES: [&str; 4] = [
+    "/etc/systemd/system",
+    "/lib/systemd/system",
+    "/usr/lib/systemd/system",
+    "/usr/local/lib/systemd/system",
+];
 
 /// What to do with an orphan.
 #[derive(Clone)]
@@ -36,8 +40,12 @@ pub(super) enum Step {
 /// Returns the name of the system unit that a file defines.
 pub(super) fn unit_name(path: &Path) -> Option<String> {
     let name = path.file_name()?.to_str()?;
-    let is_unit = [".service", ".socket", ".timer", ".path", ".mount", ".automount", ".target"].iter().any(|suffix| name.ends_with(suffix));
-    (is_unit && UNIT_DIRECTORIES.iter().any(|directory| path.parent() == Some(Path::new(directory)))).then(|| name.to_owned())
+    let is_unit = [".service", ".socket", ".timer", ".path", ".mount", ".automount", ".target"]
+        .iter()
+        .any(|suffix| name.ends_with(suffix));
+    (is_unit
+        && UNIT_DIRECTORIES.iter().any(|directory| path.parent() == Some(Path::new(directory))))
+    .then(|| name.to_owned())
 }
 
 fn absent(name: impl Into<Value>) -> Map {
@@ -57,23 +65,32 @@ pub(super) fn prepare(
         steps.push(match (&orphan.retention, orphan.entry.kind.as_str()) {
             (Some(retention), _) => Step::Keep(retention.clone()),
             (None, "package") if removes_packages => Step::Included,
-            (None, "package") => Step::Keep(Retention::for_now("packages are removed with `--prune-packages`")),
+            (None, "package") => {
+                Step::Keep(Retention::for_now("packages are removed with `--prune-packages`"))
+            }
             (None, "user") => prepare_user(host, orphan)?,
             (None, "group") => prepare_group(host, orphan)?,
-            (None, kind) if kind != CRONTAB && orphan.id.is_named() => prepare_inverse(host, modules, orphan, orphans),
+            (None, kind) if kind != CRONTAB && orphan.id.is_named() => {
+                prepare_inverse(host, modules, orphan, orphans)
+            }
             (None, _) => Step::Delete,
         });
     }
     prepare_packages(host, modules, orphans, &mut steps);
-    for (orphan, step) in orphans.iter().zip(&mut steps).filter(|(orphan, _)| orphan.entry.kind != "package") {
-        // The profile is the better record of a user. A container that has merely stopped still counts as unchanged.
+    for (orphan, step) in
+        orphans.iter().zip(&mut steps).filter(|(orphan, _)| orphan.entry.kind != "package")
+    {
+        // The profile is the better record of a user. A container that has merely stopped still
+        // counts as unchanged.
         if matches!(step, Step::Run(..)) && orphan.entry.profile.is_none() {
             let is_edit = |change: &Change| {
                 change.action != Action::Create
                     && change.name == orphan.change_name
                     && change.fields.iter().any(|field| field.name != "state")
             };
-            if replay::differences(host, modules, &orphan.record).is_some_and(|changes| changes.is_ok_and(|all| all.iter().any(is_edit))) {
+            if replay::differences(host, modules, &orphan.record)
+                .is_some_and(|changes| changes.is_ok_and(|all| all.iter().any(is_edit)))
+            {
                 *step = Step::Keep(Retention::for_now(CHANGED));
             }
         }
@@ -83,23 +100,47 @@ pub(super) fn prepare(
 
 fn prepare_user(host: &mut Host, orphan: &Orphan) -> Result<Step, ModuleError> {
     let now = compare::profile(host, &orphan.change_name)?;
-    if orphan.entry.profile.as_ref().zip(now).is_some_and(|(old, now)| old.fields != now.fields || !now.groups.is_subset(&old.groups)) {
+    if orphan
+        .entry
+        .profile
+        .as_ref()
+        .zip(now)
+        .is_some_and(|(old, now)| old.fields != now.fields || !now.groups.is_subset(&old.groups))
+    {
         return Ok(Step::Keep(Retention::for_now(CHANGED)));
     }
     let mut args = absent(&*orphan.change_name);
-    args.extend(orphan.record.arguments().and_then(|args| args.get("local").cloned()).map(|local| ("local".into(), local)));
+    args.extend(
+        orphan
+            .record
+            .arguments()
+            .and_then(|args| args.get("local").cloned())
+            .map(|local| ("local".into(), local)),
+    );
     Ok(Step::Run("user".into(), args))
 }
 
 fn prepare_group(host: &mut Host, orphan: &Orphan) -> Result<Step, ModuleError> {
-    let read =
-        |host: &mut Host, file| Ok::<_, ModuleError>(encoding::lossless(&host.files().read_now(Path::new(file))?.unwrap_or_default()));
-    let group = parse_group(&read(host, "/etc/group")?).into_iter().find(|group| group.name == orphan.change_name);
+    let read = |host: &mut Host, file| {
+        Ok::<_, ModuleError>(encoding::lossless(
+            &host.files().read_now(Path::new(file))?.unwrap_or_default(),
+        ))
+    };
+    let group = parse_group(&read(host, "/etc/group")?)
+        .into_iter()
+        .find(|group| group.name == orphan.change_name);
     if let Some(group) = group {
         let users = crate::accounts::parse_passwd(&read(host, "/etc/passwd")?);
-        for member in users.into_iter().filter(|user| user.gid == group.gid).map(|user| user.name).chain(group.members) {
+        for member in users
+            .into_iter()
+            .filter(|user| user.gid == group.gid)
+            .map(|user| user.name)
+            .chain(group.members)
+        {
             // In a plan, an earlier step may have removed the user or changed the user's groups.
-            if host.accounts().user(&member)?.is_some_and(|user| user.entry.gid == group.gid || user.groups.contains(&group.name)) {
+            if host.accounts().user(&member)?.is_some_and(|user| {
+                user.entry.gid == group.gid || user.groups.contains(&group.name)
+            }) {
                 return Ok(Step::Keep(Retention::for_now("it still has members")));
             }
         }
@@ -107,43 +148,76 @@ fn prepare_group(host: &mut Host, orphan: &Orphan) -> Result<Step, ModuleError> 
     Ok(Step::Run("group".into(), absent(&*orphan.change_name)))
 }
 
-/// Prepares to run the task with its inverse argument, provided that this changes nothing but the `orphans`.
-fn prepare_inverse(host: &mut Host, modules: RunModule<'_>, orphan: &Orphan, orphans: &[Orphan]) -> Step {
+/// Prepares to run the task with its inverse argument, provided that this changes nothing but the
+/// `orphans`.
+fn prepare_inverse(
+    host: &mut Host,
+    modules: RunModule<'_>,
+    orphan: &Orphan,
+    orphans: &[Orphan],
+) -> Step {
     let module = &orphan.record.module;
-    let Some((mut args, (name, value))) = orphan.record.arguments().zip(policy::inverse_argument(module)) else {
+    let Some((mut args, (name, value))) =
+        orphan.record.arguments().zip(policy::inverse_argument(module))
+    else {
         return Step::Keep(Retention::forever(format!("prune cannot undo the module `{module}`")));
     };
     args.insert(name.into(), value.into());
     if module == "firewall" {
         // The task may have opened more ports than this one.
-        let (port, source) =
-            orphan.change_name.split_once(" from ").map_or((&*orphan.change_name, None), |(port, from)| (port, Some(from)));
-        args.retain(|name, _| !matches!(name.as_str(), Some("port" | "ports" | "source" | "sources")));
-        args.extend([("ports".into(), Value::list([port.into()])), ("sources".into(), Value::list(source.map(Value::str)))]);
+        let (port, source) = orphan
+            .change_name
+            .split_once(" from ")
+            .map_or((&*orphan.change_name, None), |(port, from)| (port, Some(from)));
+        args.retain(|name, _| {
+            !matches!(name.as_str(), Some("port" | "ports" | "source" | "sources"))
+        });
+        args.extend([
+            ("ports".into(), Value::list([port.into()])),
+            ("sources".into(), Value::list(source.map(Value::str))),
+        ]);
     }
-    let is_removable = |change: &Change| orphans.iter().any(|orphan| orphan.retention.is_none() && orphan.change_name == change.name);
+    let is_removable = |change: &Change| {
+        orphans.iter().any(|orphan| orphan.retention.is_none() && orphan.change_name == change.name)
+    };
     match replay::simulate(host, modules, &orphan.record, module, &args) {
-        Ok(changes) if !changes.iter().all(is_removable) => Step::Keep(Retention::for_now("removing it would change other resources")),
+        Ok(changes) if !changes.iter().all(is_removable) => {
+            Step::Keep(Retention::for_now("removing it would change other resources"))
+        }
         // If the module fails, its real run reports that.
         _ => Step::Run(module.clone(), args),
     }
 }
 
 /// Prepares one transaction for the packages, provided that no other package depends on them.
-fn prepare_packages(host: &mut Host, modules: RunModule<'_>, orphans: &[Orphan], steps: &mut [Step]) {
-    let all: Vec<usize> = (0..orphans.len()).filter(|at| matches!(steps[*at], Step::Included)).collect();
+fn prepare_packages(
+    host: &mut Host,
+    modules: RunModule<'_>,
+    orphans: &[Orphan],
+    steps: &mut [Step],
+) {
+    let all: Vec<usize> =
+        (0..orphans.len()).filter(|at| matches!(steps[*at], Step::Included)).collect();
     let named: Vec<usize> = all.iter().copied().filter(|at| !orphans[*at].is_companion).collect();
     for at in &all {
         steps[*at] = Step::Keep(Retention::for_now("another package depends on it"));
     }
     for selection in [all, named] {
         let Some(&first) = selection.first() else { continue };
-        let names: Vec<&str> = selection.iter().map(|at| orphans[*at].change_name.as_str()).collect();
-        let (record, args) = (&orphans[first].record, absent(Value::list(names.iter().copied().map(Value::str))));
+        let names: Vec<&str> =
+            selection.iter().map(|at| orphans[*at].change_name.as_str()).collect();
+        let (record, args) =
+            (&orphans[first].record, absent(Value::list(names.iter().copied().map(Value::str))));
         let is_selected = |change: &Change, all: &[Change]| {
-            // Format 1 recorded `name` for `name:i386`. apt resolves it to that if the host has no package of its own by that name.
-            let bare = change.name.split(':').next().filter(|bare| all.iter().all(|other| other.name != *bare));
-            change.action != Action::Delete || names.iter().any(|name| *name == change.name || Some(*name) == bare)
+            // Format 1 recorded `name` for `name:i386`. apt resolves it to that if the host has no
+            // package of its own by that name.
+            let bare = change
+                .name
+                .split(':')
+                .next()
+                .filter(|bare| all.iter().all(|other| other.name != *bare));
+            change.action != Action::Delete
+                || names.iter().any(|name| *name == change.name || Some(*name) == bare)
         };
         if replay::simulate(host, modules, record, &record.module, &args)
             .map_or(true, |changes| changes.iter().all(|change| is_selected(change, &changes)))
@@ -156,13 +230,20 @@ fn prepare_packages(host: &mut Host, modules: RunModule<'_>, orphans: &[Orphan],
 }
 
 /// Performs a step. Returns the reason if the orphan is kept.
-pub(super) fn perform(host: &mut Host, modules: RunModule<'_>, orphan: &Orphan, step: &Step) -> Result<Option<Retention>, ModuleError> {
+pub(super) fn perform(
+    host: &mut Host,
+    modules: RunModule<'_>,
+    orphan: &Orphan,
+    step: &Step,
+) -> Result<Option<Retention>, ModuleError> {
     match step {
         Step::Keep(retention) => Ok(Some(retention.clone())),
         Step::Included => Ok(None),
         Step::Run(module, args) => {
             if let Some(user) = orphan.user().filter(|_| host.has_program("crontab"))
-                && host.crontab(&Crontab::User(Some(user.to_owned()))).is_ok_and(|text| !text.trim().is_empty())
+                && host
+                    .crontab(&Crontab::User(Some(user.to_owned())))
+                    .is_ok_and(|text| !text.trim().is_empty())
             {
                 host.warn(format!("the crontab of the removed user {user} stays: it has entries that this project did not create"));
             }
@@ -183,18 +264,27 @@ fn display_path<'a>(host: &mut Host, orphan: &'a Orphan, path: &'a Path) -> &'a 
 
 fn remove_part(host: &mut Host, orphan: &Orphan) -> Result<Option<Retention>, ModuleError> {
     let ResourceId::Part { container, kind, key } = &orphan.id else { return Ok(None) };
-    let Some(mut index) = compare::read_container(host, container, &orphan.container_name)? else { return Ok(None) };
+    let Some(mut index) = compare::read_container(host, container, &orphan.container_name)? else {
+        return Ok(None);
+    };
     let ranges = index.find(kind, key);
     if ranges.is_empty() {
         return Ok(None);
     }
-    if !orphan.entry.content.as_ref().is_some_and(|content| content.is_text(&index.text_of(&ranges))) {
+    if !orphan
+        .entry
+        .content
+        .as_ref()
+        .is_some_and(|content| content.is_text(&index.text_of(&ranges)))
+    {
         return Ok(Some(Retention::for_now(CHANGED)));
     }
     let path = container.path().unwrap_or_default();
     let path = display_path(host, orphan, &path);
     if orphan.entry.secret {
-        host.with_hidden_content("(without a secret entry)", |host| delete(host, &orphan.id, path, &orphan.container_name))?;
+        host.with_hidden_content("(without a secret entry)", |host| {
+            delete(host, &orphan.id, path, &orphan.container_name)
+        })?;
     } else {
         delete(host, &orphan.id, path, &orphan.container_name)?;
     }
@@ -202,30 +292,50 @@ fn remove_part(host: &mut Host, orphan: &Orphan) -> Result<Option<Retention>, Mo
 }
 
 /// Deletes a path, or a part of the file at `path` or of a crontab, without any check.
-pub(super) fn delete(host: &mut Host, id: &ResourceId, path: &Path, container_name: &str) -> Result<(), ModuleError> {
+pub(super) fn delete(
+    host: &mut Host,
+    id: &ResourceId,
+    path: &Path,
+    container_name: &str,
+) -> Result<(), ModuleError> {
     let ResourceId::Part { container, kind, key } = id else {
-        return host.files().converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() }).map(drop);
+        return host
+            .files()
+            .converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })
+            .map(drop);
     };
-    let Some(mut index) = compare::read_container(host, container, container_name)? else { return Ok(()) };
+    let Some(mut index) = compare::read_container(host, container, container_name)? else {
+        return Ok(());
+    };
     let ranges = index.find(kind, key);
     let text = index.with_part(&ranges, None);
     if container.is_path() {
         let entry = Some(Entry::File(Content::of(encoding::restored(&text))));
-        return host.files().converge(path, &Desired { entry, follow: true, ..Desired::default() }).map(drop);
+        return host
+            .files()
+            .converge(path, &Desired { entry, follow: true, ..Desired::default() })
+            .map(drop);
     }
     let crontab = compare::crontab(host, container, container_name)?;
     crontab.map(|crontab| host.converge_crontab(&crontab, &text, false)).transpose().map(drop)
 }
 
 fn remove_crontab(host: &mut Host, orphan: &Orphan) -> Result<Option<Retention>, ModuleError> {
-    let Some(crontab) = compare::crontab(host, &orphan.id, &orphan.entry.name)? else { return Ok(None) };
+    let Some(crontab) = compare::crontab(host, &orphan.id, &orphan.entry.name)? else {
+        return Ok(None);
+    };
     if !host.crontab(&crontab)?.trim().is_empty() {
         return Ok(Some(Retention::for_now("it has other entries")));
     }
     host.remove_empty_crontab(&crontab).map(|()| None)
 }
 
-fn remove_path(host: &mut Host, modules: RunModule<'_>, orphan: &Orphan, path: &Path) -> Result<Option<Retention>, ModuleError> {
+fn remove_path(
+    host: &mut Host,
+    modules: RunModule<'_>,
+    orphan: &Orphan,
+    path: &Path,
+) -> Result<Option<Retention>, ModuleError> {
     if let Some(reason) = reason_to_keep(host, orphan, path)? {
         return Ok(Some(Retention::for_now(reason)));
     }
@@ -238,13 +348,19 @@ fn remove_path(host: &mut Host, modules: RunModule<'_>, orphan: &Orphan, path: &
             modules(host, "systemd_unit", &args)?;
         }
         // A template unit cannot be stopped itself, and a declared unit has another file now.
-        (None, Some(unit)) if orphan.is_unit_declared || unit.contains("@.") || orphan.entry.kind == "link" => {
+        (None, Some(unit))
+            if orphan.is_unit_declared || unit.contains("@.") || orphan.entry.kind == "link" =>
+        {
             delete(host, &orphan.id, path_as_written, "")?;
             host.units(Scope::System).reload_manager()?;
         }
         (None, Some(unit)) => {
             let mut args = absent(unit);
-            args.extend(path_as_written.parent().map(|directory| ("path".into(), directory.display().to_string().into())));
+            args.extend(
+                path_as_written
+                    .parent()
+                    .map(|directory| ("path".into(), directory.display().to_string().into())),
+            );
             modules(host, "systemd_unit", &args)?;
         }
         (None, None) => delete(host, &orphan.id, path_as_written, "")?,
@@ -252,7 +368,11 @@ fn remove_path(host: &mut Host, modules: RunModule<'_>, orphan: &Orphan, path: &
     Ok(None)
 }
 
-fn reason_to_keep(host: &mut Host, orphan: &Orphan, path: &Path) -> Result<Option<String>, ModuleError> {
+fn reason_to_keep(
+    host: &mut Host,
+    orphan: &Orphan,
+    path: &Path,
+) -> Result<Option<String>, ModuleError> {
     let entry = &orphan.entry;
     let Some(found) = compare::stat(host, path)? else { return Ok(None) };
     if found.kind.word() != entry.kind {
@@ -267,18 +387,29 @@ fn reason_to_keep(host: &mut Host, orphan: &Orphan, path: &Path) -> Result<Optio
         let mut names = host.files().list(path)?.unwrap_or_default();
         let more = if names.len() > MAX_NAMED_ENTRIES { ", …" } else { "" };
         names.truncate(MAX_NAMED_ENTRIES);
-        let heir = if entry.account.is_some() { "; the next account with the same user ID will own it" } else { "" };
-        let is_mount_point =
-            path.parent().and_then(|parent| host.files().look(parent).ok()?).is_some_and(|parent| parent.device != found.device);
+        let heir = if entry.account.is_some() {
+            "; the next account with the same user ID will own it"
+        } else {
+            ""
+        };
+        let is_mount_point = path
+            .parent()
+            .and_then(|parent| host.files().look(parent).ok()?)
+            .is_some_and(|parent| parent.device != found.device);
         return Ok(match names.is_empty() {
             true => (is_mount_point && found.device != 0).then(|| "it is a mount point".to_owned()),
             false => Some(format!("it holds {}{more}{heir}", names.join(", "))),
         });
     }
     if entry.removal == Removal::IfEmpty {
-        let is_empty = compare::read_container(host, &orphan.id, "")?.is_none_or(|text| text.is_empty());
+        let is_empty =
+            compare::read_container(host, &orphan.id, "")?.is_none_or(|text| text.is_empty());
         return Ok((!is_empty).then(|| "it has other content".to_owned()));
     }
-    let is_unchanged = entry.content.as_ref().map(|content| compare::has_content(host, path, &found, content)).transpose()?;
+    let is_unchanged = entry
+        .content
+        .as_ref()
+        .map(|content| compare::has_content(host, path, &found, content))
+        .transpose()?;
     Ok((is_unchanged != Some(true)).then(|| CHANGED.to_owned()))
 }

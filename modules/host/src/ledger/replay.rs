@@ -14,7 +14,8 @@ pub type RunModule<'a> = &'a dyn Fn(&mut Host, &str, &Map) -> Result<Outcome, Mo
 /// A server that does not respond must not block the end of a run, or the check of other resources.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Plans a module in the environment of a recorded task, and leaves its changes in the overlay. Ends the current module run.
+/// Plans a module in the environment of a recorded task, and leaves its changes in the overlay.
+/// Ends the current module run.
 pub(super) fn plan(
     host: &mut Host,
     modules: RunModule<'_>,
@@ -27,8 +28,9 @@ pub(super) fn plan(
     host.limit(TIMEOUT);
     (host.looks_only, host.is_uncounted, host.unseen) = (true, true, true);
     host.declarer.clone_from(&task.declarer);
-    let previous =
-        task.directory.as_ref().and_then(|directory| std::env::current_dir().ok().filter(|_| std::env::set_current_dir(directory).is_ok()));
+    let previous = task.directory.as_ref().and_then(|directory| {
+        std::env::current_dir().ok().filter(|_| std::env::set_current_dir(directory).is_ok())
+    });
     let result = modules(host, module, args);
     if let Some(previous) = previous {
         // If the directory is gone, no task can have relied on it.
@@ -55,19 +57,38 @@ pub(super) fn simulate(
 }
 
 /// Returns what a task would change now, or `None` if the ledger lacks its arguments.
-fn changes(host: &mut Host, modules: RunModule<'_>, task: &TaskRecord) -> Option<Result<Vec<Change>, ModuleError>> {
+fn changes(
+    host: &mut Host,
+    modules: RunModule<'_>,
+    task: &TaskRecord,
+) -> Option<Result<Vec<Change>, ModuleError>> {
     Some(simulate(host, modules, task, &task.module, &task.arguments()?))
 }
 
 /// Returns the digests of the current differences, for `TaskRecord::accepted`.
-pub(super) fn baseline(host: &mut Host, modules: RunModule<'_>, task: &TaskRecord) -> Option<Result<BTreeSet<String>, ModuleError>> {
-    let digests =
-        |change: &Change| change.fields.iter().map(Some).chain([None]).map(|field| difference_digest(change, field)).collect::<Vec<_>>();
+pub(super) fn baseline(
+    host: &mut Host,
+    modules: RunModule<'_>,
+    task: &TaskRecord,
+) -> Option<Result<BTreeSet<String>, ModuleError>> {
+    let digests = |change: &Change| {
+        change
+            .fields
+            .iter()
+            .map(Some)
+            .chain([None])
+            .map(|field| difference_digest(change, field))
+            .collect::<Vec<_>>()
+    };
     changes(host, modules, task).map(|changes| Ok(changes?.iter().flat_map(digests).collect()))
 }
 
 /// Returns what a task would change now, apart from the differences that its run has left.
-pub(super) fn differences(host: &mut Host, modules: RunModule<'_>, task: &TaskRecord) -> Option<Result<Vec<Change>, ModuleError>> {
+pub(super) fn differences(
+    host: &mut Host,
+    modules: RunModule<'_>,
+    task: &TaskRecord,
+) -> Option<Result<Vec<Change>, ModuleError>> {
     let is_new = |change: &mut Change| {
         if change.fields.is_empty() {
             return !task.accepted.contains(&difference_digest(change, None));
@@ -75,7 +96,9 @@ pub(super) fn differences(host: &mut Host, modules: RunModule<'_>, task: &TaskRe
         let mut fields = std::mem::take(&mut change.fields);
         // Using a file changes its times.
         let is_time = |field: &Field| matches!(field.name.as_str(), "accessed" | "modified");
-        fields.retain(|field| !is_time(field) && !task.accepted.contains(&difference_digest(change, Some(field))));
+        fields.retain(|field| {
+            !is_time(field) && !task.accepted.contains(&difference_digest(change, Some(field)))
+        });
         change.fields = fields;
         !change.fields.is_empty()
     };
@@ -86,6 +109,11 @@ pub(super) fn differences(host: &mut Host, modules: RunModule<'_>, task: &TaskRe
 
 fn difference_digest(change: &Change, field: Option<&Field>) -> String {
     // An edit that a later task has overridden stays overridden, whatever else changes in the file.
-    let value = field.filter(|field| field.name != "content").map(|field| field.before.revealed().to_string());
-    digest(format!("{:?}", (change.action, &change.kind, &change.name, field.map(|field| &field.name), value)))
+    let value = field
+        .filter(|field| field.name != "content")
+        .map(|field| field.before.revealed().to_string());
+    digest(format!(
+        "{:?}",
+        (change.action, &change.kind, &change.name, field.map(|field| &field.name), value)
+    ))
 }

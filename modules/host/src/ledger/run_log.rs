@@ -1,11 +1,14 @@
-//! An agent's part of the current run: it answers queries, and writes the run into the ledger when it ends.
+//! An agent's part of the current run: it answers queries, and writes the run into the ledger when
+//! it ends.
 
 use super::compare::Containers;
 use super::final_state::{RunActivity, positions_by_task};
 use super::journal::Steps;
 use super::model::{Claim, Deployment, Ledger, RecordedRun, ResourceId, digest};
 use super::prune::{Needs, Orphan};
-use super::queries::{DeclaredAccounts, Inspection, KeptResource, Query, RunReport, Summary, with_answer};
+use super::queries::{
+    DeclaredAccounts, Inspection, KeptResource, Query, RunReport, Summary, with_answer,
+};
 use super::replay::RunModule;
 use super::secret_names::TaskSecrets;
 use super::tracker::{Declaration, TrackedTask};
@@ -37,12 +40,19 @@ impl RunLog {
         self.declarations.push(declaration);
     }
 
-    /// Adds what other agents of this user have declared in the same run. The journal has the true order.
+    /// Adds what other agents of this user have declared in the same run. The journal has the true
+    /// order.
     fn add_shared(&mut self, steps: &mut Steps, run: &Run, has_siblings: bool) {
-        let mut all = if self.is_closed { Vec::new() } else { steps.shared_declarations(run, has_siblings) };
+        let mut all =
+            if self.is_closed { Vec::new() } else { steps.shared_declarations(run, has_siblings) };
         if !all.is_empty() {
-            let journalled: HashSet<Option<u64>> = all.iter().map(|declaration| declaration.id).collect();
-            all.extend(self.declarations.drain(..).filter(|declaration| !journalled.contains(&declaration.id)));
+            let journalled: HashSet<Option<u64>> =
+                all.iter().map(|declaration| declaration.id).collect();
+            all.extend(
+                self.declarations
+                    .drain(..)
+                    .filter(|declaration| !journalled.contains(&declaration.id)),
+            );
             self.declarations = all;
         }
     }
@@ -54,7 +64,13 @@ impl RunLog {
     }
 
     /// Handles a request for which `is_query` returns true.
-    pub fn answer(&mut self, host: &mut Host, modules: RunModule<'_>, steps: &mut Steps, request: &Request) -> Response {
+    pub fn answer(
+        &mut self,
+        host: &mut Host,
+        modules: RunModule<'_>,
+        steps: &mut Steps,
+        request: &Request,
+    ) -> Response {
         let response = Response { id: request.id, ..Response::default() };
         // This drops what earlier tasks have cached, and in an apply what check mode has simulated.
         host.begin(request.live, Vec::new());
@@ -64,35 +80,64 @@ impl RunLog {
         }
         let answer = Query::of(request).and_then(|query| match query {
             Query::Summary(name) => Ok(with_answer(response, &storage::read()?.summary(&name))),
-            Query::Drift(name, project) => Ok(with_answer(response, &storage::read()?.drift(host, modules, &name, project.as_deref()))),
-            Query::Inspect(report) => Ok(with_answer(response, &self.inspect(host, modules, steps, &report)?)),
-            Query::Needed(report, orphans) => Ok(with_answer(response, &self.needed(host, steps, &report, &orphans)?)),
+            Query::Drift(name, project) => Ok(with_answer(
+                response,
+                &storage::read()?.drift(host, modules, &name, project.as_deref()),
+            )),
+            Query::Inspect(report) => {
+                Ok(with_answer(response, &self.inspect(host, modules, steps, &report)?))
+            }
+            Query::Needed(report, orphans) => {
+                Ok(with_answer(response, &self.needed(host, steps, &report, &orphans)?))
+            }
             Query::Remove { owner, orphans, removes_packages } => {
-                let (response, kept) = self.remove(host, modules, request, (&owner, &orphans), removes_packages);
+                let (response, kept) =
+                    self.remove(host, modules, request, (&owner, &orphans), removes_packages);
                 Ok(with_answer(response, &kept))
             }
-            Query::Accounts => Ok(with_answer(response, &self.accounts(&storage::read().unwrap_or_default()))),
+            Query::Accounts => {
+                Ok(with_answer(response, &self.accounts(&storage::read().unwrap_or_default())))
+            }
             Query::Finish(report) => {
                 self.report = Some(report);
                 Ok(with_answer(response, &()))
             }
         });
-        answer.unwrap_or_else(|why| Response { id: request.id, status: Status::Failed(Failure::new(why)), ..Response::default() })
+        answer.unwrap_or_else(|why| Response {
+            id: request.id,
+            status: Status::Failed(Failure::new(why)),
+            ..Response::default()
+        })
     }
 
-    fn inspect(&mut self, host: &mut Host, modules: RunModule<'_>, steps: &mut Steps, report: &RunReport) -> Result<Inspection, String> {
+    fn inspect(
+        &mut self,
+        host: &mut Host,
+        modules: RunModule<'_>,
+        steps: &mut Steps,
+        report: &RunReport,
+    ) -> Result<Inspection, String> {
         let run = &report.run;
         self.add_shared(steps, run, report.has_several_connections);
         let mut ledger = storage::read()?;
         let user = host.names().user_name(rustix::process::geteuid().as_raw()).unwrap_or_default();
-        let mut inspection = Inspection { user, root_has_ledger: super::released::is_kept_by_root(), ..Inspection::default() };
+        let mut inspection = Inspection {
+            user,
+            root_has_ledger: super::released::is_kept_by_root(),
+            ..Inspection::default()
+        };
         let Some(own) = run.hosts.first() else { return Ok(inspection) };
         let name = Name { project: run.project.clone(), host: own.host.clone() };
-        let is_own =
-            |other: &&Deployment| [&name].into_iter().chain(&own.formerly).any(|n| n.project == other.project && n.host == other.host);
+        let is_own = |other: &&Deployment| {
+            [&name]
+                .into_iter()
+                .chain(&own.formerly)
+                .any(|n| n.project == other.project && n.host == other.host)
+        };
         inspection.managed = ledger.deployments.iter().filter(is_own).map(count_resources).sum();
         inspection.similar = ledger.similar_deployments(&name, &self.declarations);
-        inspection.last_commit = ledger.last_run(&name).and_then(|recorded| recorded.commit.clone());
+        inspection.last_commit =
+            ledger.last_run(&name).and_then(|recorded| recorded.commit.clone());
         ledger.merge(report, &self.declarations);
         let index = ledger.deployment_index(&name.project, &name.host);
         let deployment = &ledger.deployments[index];
@@ -110,23 +155,44 @@ impl RunLog {
     /// Returns the users that this run or a recorded task declares, or gives an SSH key.
     fn accounts(&self, ledger: &Ledger) -> DeclaredAccounts {
         let tasks = ledger.deployments.iter().flat_map(Deployment::declared_tasks);
-        let current = self.declarations.iter().flat_map(|declaration| &declaration.findings).map(|finding| &finding.claim);
-        let user =
-            |claim: &Claim| if let ResourceId::Named { kind, key } = &claim.id { (kind == "user").then(|| key.clone()) } else { None };
+        let current = self
+            .declarations
+            .iter()
+            .flat_map(|declaration| &declaration.findings)
+            .map(|finding| &finding.claim);
+        let user = |claim: &Claim| {
+            if let ResourceId::Named { kind, key } = &claim.id {
+                (kind == "user").then(|| key.clone())
+            } else {
+                None
+            }
+        };
         let users = tasks.clone().flat_map(|task| &task.claims).chain(current).filter_map(user);
         let all_tasks = tasks.chain(self.declarations.iter().map(|declaration| &declaration.task));
-        let key_owners = all_tasks.filter(|task| task.module == "authorized_key").filter_map(|task| task.argument("user"));
+        let key_owners = all_tasks
+            .filter(|task| task.module == "authorized_key")
+            .filter_map(|task| task.argument("user"));
         DeclaredAccounts(users.chain(key_owners.map(digest)).collect())
     }
 
-    fn needed(&mut self, host: &mut Host, steps: &mut Steps, report: &RunReport, orphans: &[Orphan]) -> Result<Vec<usize>, String> {
+    fn needed(
+        &mut self,
+        host: &mut Host,
+        steps: &mut Steps,
+        report: &RunReport,
+        orphans: &[Orphan],
+    ) -> Result<Vec<usize>, String> {
         self.add_shared(steps, &report.run, report.has_several_connections);
         let mut ledger = storage::read()?;
         ledger.merge(report, &self.declarations);
-        let mut needs: Vec<Needs<'_>> = ledger.deployments.iter().map(Needs::of_remaining_tasks).collect();
+        let mut needs: Vec<Needs<'_>> =
+            ledger.deployments.iter().map(Needs::of_remaining_tasks).collect();
         let (mut containers, unknown_owner) = (Containers::default(), Deployment::default());
-        let mut is_needed =
-            |orphan: &Orphan| needs.iter_mut().any(|needs| needs.include(host, &mut containers, &unknown_owner, &orphan.id));
+        let mut is_needed = |orphan: &Orphan| {
+            needs
+                .iter_mut()
+                .any(|needs| needs.include(host, &mut containers, &unknown_owner, &orphan.id))
+        };
         Ok((0..orphans.len()).filter(|index| is_needed(&orphans[*index])).collect())
     }
 
@@ -139,11 +205,16 @@ impl RunLog {
         removes_packages: bool,
     ) -> (Response, Vec<KeptResource>) {
         let steps = removal::prepare(host, modules, orphans, removes_packages);
-        host.begin(request.live, orphans.first().map(|orphan| orphan.record.environment.clone()).unwrap_or_default());
+        host.begin(
+            request.live,
+            orphans.first().map(|orphan| orphan.record.environment.clone()).unwrap_or_default(),
+        );
         host.owes.clone_from(&request.owes);
         host.reviewed.clone_from(&request.packages);
         request.access.iter().for_each(|run| host.keep_who_gets_in(run.clone()));
-        TrackedTask::of(request, TaskSecrets::default()).into_iter().for_each(|task| host.track(task));
+        TrackedTask::of(request, TaskSecrets::default())
+            .into_iter()
+            .for_each(|task| host.track(task));
         let mut results = Vec::new();
         let result = steps.and_then(|steps| {
             host.run_checked(&request.module, |host| {
@@ -154,8 +225,12 @@ impl RunLog {
                 Ok(Outcome::new())
             })
         });
-        let result = host.take_missing_privilege().filter(|_| !request.live).map_or(result, |failure| Err(failure.into()));
-        self.declarations.extend(host.take_tracked().and_then(|task| task.finish(&request.args, true, false)));
+        let result = host
+            .take_missing_privilege()
+            .filter(|_| !request.live)
+            .map_or(result, |failure| Err(failure.into()));
+        self.declarations
+            .extend(host.take_tracked().and_then(|task| task.finish(&request.args, true, false)));
         let status = match result {
             Ok(_) => Status::Done,
             Err(ModuleError::Unknown(why)) if !request.live => Status::Unknown(why),
@@ -163,13 +238,27 @@ impl RunLog {
             Err(ModuleError::Failed(failure)) => Status::Failed(*failure),
         };
         if request.live && matches!(status, Status::Done) {
-            let settled = orphans.iter().zip(&results).filter(|(_, kept)| kept.as_ref().is_none_or(|kept| kept.is_final));
+            let settled = orphans
+                .iter()
+                .zip(&results)
+                .filter(|(_, kept)| kept.as_ref().is_none_or(|kept| kept.is_final));
             self.settled.extend(settled.map(|(orphan, _)| (owner.clone(), orphan.id.clone())));
         }
-        let kept = results.into_iter().enumerate().filter_map(|(index, kept)| Some(KeptResource { index, reason: kept?.reason })).collect();
+        let kept = results
+            .into_iter()
+            .enumerate()
+            .filter_map(|(index, kept)| Some(KeptResource { index, reason: kept?.reason }))
+            .collect();
         let changes = host.finish();
         (
-            Response { id: request.id, status, changes, access: host.take_access(), warnings: host.take_warnings(), ..Response::default() },
+            Response {
+                id: request.id,
+                status,
+                changes,
+                access: host.take_access(),
+                warnings: host.take_warnings(),
+                ..Response::default()
+            },
             kept,
         )
     }
@@ -183,25 +272,46 @@ impl RunLog {
         undo: &protocol::messages::Undo,
     ) -> Response {
         let owner = Name { project: undo.task.project.clone(), host: undo.task.host.clone() };
-        let orphans = version1::ledger_for_undo(undo).orphans(host, modules, 0, &Run::default(), &[]);
-        let (response, kept) = self.remove(host, modules, request, (&owner, &orphans), undo.packages);
-        Response { kept: kept.into_iter().map(|kept| version1::retained(&orphans[kept.index], kept.reason)).collect(), ..response }
+        let orphans =
+            version1::ledger_for_undo(undo).orphans(host, modules, 0, &Run::default(), &[]);
+        let (response, kept) =
+            self.remove(host, modules, request, (&owner, &orphans), undo.packages);
+        Response {
+            kept: kept
+                .into_iter()
+                .map(|kept| version1::retained(&orphans[kept.index], kept.reason))
+                .collect(),
+            ..response
+        }
     }
 
     /// Writes the run into the ledger.
     ///
     /// # Errors
     /// The ledger cannot be written.
-    pub fn close(&mut self, host: &mut Host, modules: RunModule<'_>, steps: &mut Steps, run: Run) -> Result<(), String> {
-        self.add_shared(steps, &run, self.report.as_ref().is_none_or(|report| report.has_several_connections));
-        if let Some(Err(why)) = pending_handlers::place().map(|file| pending_handlers::merge_log(&file)) {
+    pub fn close(
+        &mut self,
+        host: &mut Host,
+        modules: RunModule<'_>,
+        steps: &mut Steps,
+        run: Run,
+    ) -> Result<(), String> {
+        self.add_shared(
+            steps,
+            &run,
+            self.report.as_ref().is_none_or(|report| report.has_several_connections),
+        );
+        if let Some(Err(why)) =
+            pending_handlers::place().map(|file| pending_handlers::merge_log(&file))
+        {
             store::note(why);
         }
         let log = std::mem::take(self);
         // The journal still has the declarations that were just taken.
         self.is_closed = true;
         let report = RunReport { run, ..log.report.unwrap_or_default() };
-        let has_succeeded = !report.is_interrupted && report.run.hosts.iter().all(|own| own.failed == 0);
+        let has_succeeded =
+            !report.is_interrupted && report.run.hosts.iter().all(|own| own.failed == 0);
         host.begin(true, Vec::new());
         host.begin(false, Vec::new());
         let ending = if has_succeeded { Ending::Succeeded(modules) } else { Ending::Failed };
@@ -209,9 +319,15 @@ impl RunLog {
             ledger.record_run(host, &report, &log.declarations, &log.settled, ending);
             unreachable_handlers(ledger, &report)
         })?;
-        let Some((file, unreachable)) = pending_handlers::place().zip(unreachable.filter(|all| !all.is_empty())) else { return Ok(()) };
+        let Some((file, unreachable)) =
+            pending_handlers::place().zip(unreachable.filter(|all| !all.is_empty()))
+        else {
+            return Ok(());
+        };
         for PendingHandler { handler, play, .. } in &unreachable {
-            store::note(format!("the pending handler `{handler}` will not run: its play `{play}` no longer exists"));
+            store::note(format!(
+                "the pending handler `{handler}` will not run: its play `{play}` no longer exists"
+            ));
         }
         pending_handlers::settle(&file, &unreachable)
     }
@@ -231,31 +347,49 @@ fn count_resources(deployment: &Deployment) -> usize {
         let has_primary = task.primary_claims().next().is_some();
         task.claims.iter().filter(move |claim| !claim.incidental || !has_primary)
     });
-    let present = named.filter(|claim| deployment.resources.get(&claim.id).is_some_and(|entry| !entry.absent));
+    let present = named
+        .filter(|claim| deployment.resources.get(&claim.id).is_some_and(|entry| !entry.absent));
     present.map(|claim| &claim.id).collect::<HashSet<_>>().len()
 }
 
-/// Returns the project's pending handlers whose play no longer exists, so that no run would ever clear them.
+/// Returns the project's pending handlers whose play no longer exists, so that no run would ever
+/// clear them.
 fn unreachable_handlers(ledger: &Ledger, report: &RunReport) -> Vec<PendingHandler> {
-    let Some(own) = report.run.hosts.first().filter(|own| own.complete && !report.plays.is_empty()) else { return Vec::new() };
-    let is_of_project = |pending: &PendingHandler| ledger.run(&pending.run).is_some_and(|run| run.project == report.run.project);
+    let Some(own) = report.run.hosts.first().filter(|own| own.complete && !report.plays.is_empty())
+    else {
+        return Vec::new();
+    };
+    let is_of_project = |pending: &PendingHandler| {
+        ledger.run(&pending.run).is_some_and(|run| run.project == report.run.project)
+    };
     let mut all = pending_handlers::known(false);
-    all.retain(|pending| pending.host == own.host && !report.plays.contains(&pending.play) && is_of_project(pending));
+    all.retain(|pending| {
+        pending.host == own.host && !report.plays.contains(&pending.play) && is_of_project(pending)
+    });
     all
 }
 
 impl Ledger {
     fn summary(&self, host: &str) -> Summary {
-        let commits = self.runs.iter().filter_map(|recorded| Some((recorded.run.id.clone(), recorded.commit.clone()?))).collect();
+        let commits = self
+            .runs
+            .iter()
+            .filter_map(|recorded| Some((recorded.run.id.clone(), recorded.commit.clone()?)))
+            .collect();
         let deployments = self.deployments.iter().filter(|deployment| deployment.host == host);
-        Summary { commits, users: deployments.map(|deployment| (deployment.project.clone(), deployment.users.clone())).collect() }
+        Summary {
+            commits,
+            users: deployments
+                .map(|deployment| (deployment.project.clone(), deployment.users.clone()))
+                .collect(),
+        }
     }
 
     fn last_run(&self, name: &Name) -> Option<&RecordedRun> {
-        self.runs
-            .iter()
-            .rev()
-            .find(|recorded| recorded.run.project == name.project && recorded.run.hosts.iter().any(|own| own.host == name.host))
+        self.runs.iter().rev().find(|recorded| {
+            recorded.run.project == name.project
+                && recorded.run.hosts.iter().any(|own| own.host == name.host)
+        })
     }
 
     pub(super) fn record_run(
@@ -268,35 +402,53 @@ impl Ledger {
     ) {
         let run = &report.run;
         let declared = |ledger: &Ledger| -> HashSet<(String, String)> {
-            let own = ledger.deployments.iter().filter(|deployment| deployment.project == run.project);
+            let own =
+                ledger.deployments.iter().filter(|deployment| deployment.project == run.project);
             own.flat_map(|own| {
-                own.declared_tasks().filter(|task| !task.claims.is_empty()).map(|task| (own.host.clone(), task.identity.clone()))
+                own.declared_tasks()
+                    .filter(|task| !task.claims.is_empty())
+                    .map(|task| (own.host.clone(), task.identity.clone()))
             })
             .collect()
         };
         let declared_before = declared(self);
-        let activity = RunActivity::new(declarations, run.hosts.iter().map(|own| own.changed).sum(), matches!(ending, Ending::Earlier));
+        let activity = RunActivity::new(
+            declarations,
+            run.hosts.iter().map(|own| own.changed).sum(),
+            matches!(ending, Ending::Earlier),
+        );
         for (index, positions) in self.merge(report, declarations) {
             let deployment = &mut self.deployments[index];
             let positions = positions_by_task(deployment, &positions);
-            let is_own = |name: &Name| name.project == deployment.project && name.host == deployment.host;
-            let settled = settled.iter().filter(|(name, _)| is_own(name)).map(|(_, id)| id.clone()).collect();
+            let is_own =
+                |name: &Name| name.project == deployment.project && name.host == deployment.host;
+            let settled =
+                settled.iter().filter(|(name, _)| is_own(name)).map(|(_, id)| id.clone()).collect();
             deployment.forget(&settled);
-            let is_complete = run.hosts.iter().any(|own| own.host == deployment.host && own.complete);
+            let is_complete =
+                run.hosts.iter().any(|own| own.host == deployment.host && own.complete);
             let edited = activity.record_state(host, deployment, is_complete);
             if let Ending::Succeeded(modules) = ending {
                 activity.record_baselines(host, modules, deployment, &positions, &edited);
             }
         }
-        self.deployments
-            .retain(|one| !(one.tasks.is_empty() && one.users.is_empty() && one.former_users.is_empty() && one.delegated_tasks.is_empty()));
+        self.deployments.retain(|one| {
+            !(one.tasks.is_empty()
+                && one.users.is_empty()
+                && one.former_users.is_empty()
+                && one.delegated_tasks.is_empty())
+        });
         let is_new_commit = |own: &protocol::ledger::HostRun| {
-            let last = self.last_run(&Name { project: run.project.clone(), host: own.host.clone() });
+            let last =
+                self.last_run(&Name { project: run.project.clone(), host: own.host.clone() });
             report.commit.is_some() && last.is_some_and(|last| last.commit != report.commit)
         };
-        if run.hosts.iter().any(|own| own.changed + own.failed > 0 || is_new_commit(own)) || declared_before != declared(self) {
+        if run.hosts.iter().any(|own| own.changed + own.failed > 0 || is_new_commit(own))
+            || declared_before != declared(self)
+        {
             // Another agent of this user may have recorded it.
-            self.runs.retain(|recorded| recorded.run.id != run.id || recorded.run.hosts != run.hosts);
+            self.runs
+                .retain(|recorded| recorded.run.id != run.id || recorded.run.hosts != run.hosts);
             self.runs.push(RecordedRun { run: run.clone(), commit: report.commit.clone() });
             self.trim_history();
         }

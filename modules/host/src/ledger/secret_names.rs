@@ -1,7 +1,8 @@
 //! Keeps secrets out of the names in the ledger.
 //!
-//! A path component that contains a secret is stored as a digest. When the ledger is read, the component is found again by listing its
-//! directory, so the ledger reveals nothing that the file system does not.
+//! A path component that contains a secret is stored as a digest. When the ledger is read, the
+//! component is found again by listing its directory, so the ledger reveals nothing that the file
+//! system does not.
 
 use super::model::{Ledger, digest, to_path};
 use protocol::messages::Request;
@@ -25,37 +26,58 @@ pub struct TaskSecrets {
 }
 
 impl TaskSecrets {
-    /// The reserved argument that carries the secrets. `Request` is a released struct and cannot get another field.
+    /// The reserved argument that carries the secrets. `Request` is a released struct and cannot
+    /// get another field.
     pub const ARGUMENT: &str = "_secrets";
 
-    /// Adds a task's secrets to its request. `is_hidden` is true under `no_log`, when any argument may be secret.
-    pub fn attach<'t>(request: &mut Request, texts: impl Iterator<Item = &'t str>, is_hidden: bool) {
+    /// Adds a task's secrets to its request. `is_hidden` is true under `no_log`, when any argument
+    /// may be secret.
+    pub fn attach<'t>(
+        request: &mut Request,
+        texts: impl Iterator<Item = &'t str>,
+        is_hidden: bool,
+    ) {
         let texts = texts.filter(|text| text.len() <= MAX_NAME_BYTES).map(Value::str);
-        request.args.insert(TaskSecrets::ARGUMENT.into(), Value::list([Value::Bool(is_hidden), Value::list(texts)]));
+        request.args.insert(
+            TaskSecrets::ARGUMENT.into(),
+            Value::list([Value::Bool(is_hidden), Value::list(texts)]),
+        );
     }
 
     /// Removes the list of secrets from a request.
     pub fn take_from(request: &mut Request) -> TaskSecrets {
         let value = request.args.shift_remove(TaskSecrets::ARGUMENT);
-        let Some([is_hidden, texts]) = value.as_ref().and_then(Value::as_list) else { return TaskSecrets::default() };
-        let mut texts: Vec<String> = texts.as_list().unwrap_or_default().iter().map(Value::to_string).collect();
+        let Some([is_hidden, texts]) = value.as_ref().and_then(Value::as_list) else {
+            return TaskSecrets::default();
+        };
+        let mut texts: Vec<String> =
+            texts.as_list().unwrap_or_default().iter().map(Value::to_string).collect();
         texts.sort_by_key(|text| std::cmp::Reverse(text.len()));
         TaskSecrets { texts: Some(texts), is_hidden: is_hidden.truthy() }
     }
 
-    /// Returns the secrets in a name. A whole path that was rendered from another secret is left out.
+    /// Returns the secrets in a name. A whole path that was rendered from another secret is left
+    /// out.
     fn within(&self, name: &str) -> Vec<&str> {
-        let occurs = |text: &&str| if text.len() < MIN_SECRET_BYTES { *text == name } else { name.contains(text) };
-        let found: Vec<&str> = self.texts.iter().flatten().map(String::as_str).filter(occurs).collect();
+        let occurs = |text: &&str| {
+            if text.len() < MIN_SECRET_BYTES { *text == name } else { name.contains(text) }
+        };
+        let found: Vec<&str> =
+            self.texts.iter().flatten().map(String::as_str).filter(occurs).collect();
         found
             .iter()
             .copied()
-            .filter(|text| !text.contains('/') || !found.iter().any(|other| other != text && text.contains(other)))
+            .filter(|text| {
+                !text.contains('/')
+                    || !found.iter().any(|other| other != text && text.contains(other))
+            })
             .collect()
     }
 
     pub(super) fn mask(&self, name: &str) -> String {
-        self.within(name).into_iter().fold(name.to_owned(), |name, secret| name.replace(secret, MASK))
+        self.within(name)
+            .into_iter()
+            .fold(name.to_owned(), |name, secret| name.replace(secret, MASK))
     }
 
     /// Returns true if `piece` is a substring of a secret.
@@ -66,13 +88,22 @@ impl TaskSecrets {
     /// Returns true if a value is known to contain no secret.
     pub(super) fn is_public(&self, value: &Value) -> bool {
         let text = value.to_string();
-        !self.is_hidden && self.texts.as_ref().is_some_and(|texts| !texts.iter().any(|secret| text.contains(secret)))
+        !self.is_hidden
+            && self
+                .texts
+                .as_ref()
+                .is_some_and(|texts| !texts.iter().any(|secret| text.contains(secret)))
     }
 
     /// Returns the components of a path from the first to the last that overlaps a secret.
     pub(super) fn components_in(&self, path: &str) -> Option<String> {
-        let spans = self.within(path).into_iter().flat_map(|secret| path.match_indices(secret.trim_matches('/')));
-        let (start, end) = spans.map(|(at, text)| (at, at + text.len())).reduce(|a, b| (a.0.min(b.0), a.1.max(b.1)))?;
+        let spans = self
+            .within(path)
+            .into_iter()
+            .flat_map(|secret| path.match_indices(secret.trim_matches('/')));
+        let (start, end) = spans
+            .map(|(at, text)| (at, at + text.len()))
+            .reduce(|a, b| (a.0.min(b.0), a.1.max(b.1)))?;
         let start = path[..start].rfind('/').map_or(0, |slash| slash + 1);
         let end = path[end..].find('/').map_or(path.len(), |slash| end + slash);
         Some(path[start..end].to_owned())
@@ -85,15 +116,22 @@ impl Ledger {
         for deployment in &mut self.deployments {
             deployment.move_paths(|path, entry| {
                 let secret = entry.secret_components.take()?;
-                let hidden: Vec<String> = secret.split('/').map(|name| format!("{DIGEST_PREFIX}{}", digest(name))).collect();
+                let hidden: Vec<String> = secret
+                    .split('/')
+                    .map(|name| format!("{DIGEST_PREFIX}{}", digest(name)))
+                    .collect();
                 Some(
-                    format!("{path}/").replacen(&format!("/{secret}/"), &format!("/{}/", hidden.join("/")), 1).trim_end_matches('/').into(),
+                    format!("{path}/")
+                        .replacen(&format!("/{secret}/"), &format!("/{}/", hidden.join("/")), 1)
+                        .trim_end_matches('/')
+                        .into(),
                 )
             });
         }
     }
 
-    /// Restores the paths that `hide_secret_paths` has changed. A path that no longer exists keeps its digests.
+    /// Restores the paths that `hide_secret_paths` has changed. A path that no longer exists keeps
+    /// its digests.
     pub(super) fn reveal_secret_paths(&mut self) {
         let mut listings: HashMap<String, HashMap<String, String>> = HashMap::new();
         let mut reveal = |path: &str| {
@@ -101,7 +139,11 @@ impl Ledger {
             for component in path.split('/').skip(1) {
                 let name = match component.strip_prefix(DIGEST_PREFIX) {
                     Some(key) => {
-                        let name = listings.entry(revealed.clone()).or_insert_with(|| names_by_digest(&revealed)).get(key)?.clone();
+                        let name = listings
+                            .entry(revealed.clone())
+                            .or_insert_with(|| names_by_digest(&revealed))
+                            .get(key)?
+                            .clone();
                         secret.push(name.clone());
                         name
                     }
@@ -120,18 +162,22 @@ impl Ledger {
         }
     }
 
-    /// Returns the secret components of all paths, which the controller must mask in what it prints.
+    /// Returns the secret components of all paths, which the controller must mask in what it
+    /// prints.
     pub(super) fn secret_names(&self) -> Vec<String> {
         let entries = self.deployments.iter().flat_map(|deployment| deployment.resources.values());
-        let names: std::collections::BTreeSet<&String> = entries.filter_map(|entry| entry.secret_components.as_ref()).collect();
+        let names: std::collections::BTreeSet<&String> =
+            entries.filter_map(|entry| entry.secret_components.as_ref()).collect();
         names.into_iter().cloned().collect()
     }
 }
 
 /// Lists a directory; one that cannot be read has no names to reveal.
 fn names_by_digest(directory: &str) -> HashMap<String, String> {
-    let entries = std::fs::read_dir(to_path(&format!("{directory}/"))).into_iter().flatten().flatten();
-    let names = entries.map(|entry| protocol::byte_text::lossless(entry.file_name().as_encoded_bytes()));
+    let entries =
+        std::fs::read_dir(to_path(&format!("{directory}/"))).into_iter().flatten().flatten();
+    let names =
+        entries.map(|entry| protocol::byte_text::lossless(entry.file_name().as_encoded_bytes()));
     names.map(|name| (digest(&name), name)).collect()
 }
 
@@ -142,7 +188,11 @@ mod tests {
     #[test]
     fn only_the_components_with_a_secret_are_hidden() {
         let mut request = Request::default();
-        TaskSecrets::attach(&mut request, ["/srv/hook-t0ken/log", "t0ken", "ab/cd==", "srv"].into_iter(), false);
+        TaskSecrets::attach(
+            &mut request,
+            ["/srv/hook-t0ken/log", "t0ken", "ab/cd==", "srv"].into_iter(),
+            false,
+        );
         let secrets = TaskSecrets::take_from(&mut request);
         assert_eq!(secrets.mask("/srv/hook-t0ken/log"), "/srv/hook-(sensitive)/log");
         assert_eq!(secrets.components_in("/srv/hook-t0ken/log").as_deref(), Some("hook-t0ken"));

@@ -1,6 +1,8 @@
-//! The tasks that a run did not evaluate on a host. The run proves nothing about their resources, so these are never pruned.
+//! The tasks that a run did not evaluate on a host. The run proves nothing about their resources,
+//! so these are never pruned.
 //!
-//! A task has no stable identity: it may have been renamed or moved since it was recorded. Any resemblance therefore counts as a match.
+//! A task has no stable identity: it may have been renamed or moved since it was recorded. Any
+//! resemblance therefore counts as a match.
 
 use super::model::digest;
 use protocol::wildcard::matches;
@@ -51,12 +53,21 @@ impl SkippedTask {
     fn may_be(&self, recorded: &Recorded<'_>) -> bool {
         let without_role = recorded.name.rsplit(" : ").next().unwrap_or(recorded.name);
         let is_same_file = file_of(&self.place) == file_of(recorded.place);
-        let is_same_module = self.module.as_deref().zip(recorded.module).is_none_or(|(own, other)| own == other);
-        let is_same_name = [recorded.name, without_role].iter().any(|name| *name == self.name) && (self.is_named || is_same_file);
-        let fits_template = || self.name.contains('*') && is_same_file && matches(&self.name, without_role);
-        let has_target = || self.target.iter().any(|target| recorded.resource_names.iter().any(|name| matches(target, name)));
+        let is_same_module =
+            self.module.as_deref().zip(recorded.module).is_none_or(|(own, other)| own == other);
+        let is_same_name = [recorded.name, without_role].iter().any(|name| *name == self.name)
+            && (self.is_named || is_same_file);
+        let fits_template =
+            || self.name.contains('*') && is_same_file && matches(&self.name, without_role);
+        let has_target = || {
+            self.target
+                .iter()
+                .any(|target| recorded.resource_names.iter().any(|name| matches(target, name)))
+        };
         let has_path = self.target.as_ref().is_some_and(|target| target.contains('/'));
-        is_same_name || is_same_module && (self.place == recorded.place || fits_template()) || (is_same_module || has_path) && has_target()
+        is_same_name
+            || is_same_module && (self.place == recorded.place || fits_template())
+            || (is_same_module || has_path) && has_target()
     }
 }
 
@@ -68,10 +79,15 @@ impl SkippedTasks {
 
     /// Adds an item that the loop of `task` has skipped.
     pub fn add_item(&mut self, task: SkippedTask, item: &str) {
-        self.loops.entry(task.place.clone()).or_insert_with(|| (task, BTreeSet::new())).1.insert(digest(item));
+        self.loops
+            .entry(task.place.clone())
+            .or_insert_with(|| (task, BTreeSet::new()))
+            .1
+            .insert(digest(item));
     }
 
-    /// Adds an include that was not evaluated. `target` is the file or role that it names, unless that is a template.
+    /// Adds an include that was not evaluated. `target` is the file or role that it names, unless
+    /// that is a template.
     pub fn add_include(&mut self, target: Option<&str>) {
         self.includes.insert(target.unwrap_or_default().to_owned());
     }
@@ -83,7 +99,8 @@ impl SkippedTasks {
         }
     }
 
-    /// Returns true if the task that was recorded with this name and place may be among the skipped ones.
+    /// Returns true if the task that was recorded with this name and place may be among the skipped
+    /// ones.
     pub fn may_contain_task(&self, name: &str, place: &str) -> bool {
         self.may_contain(&Recorded { name, place, module: None, resource_names: Vec::new() })
     }
@@ -92,18 +109,28 @@ impl SkippedTasks {
         let file = file_of(recorded.place);
         // An include may be skipped although another include has run the same file or role.
         let names_it = |target: &String| {
-            let is_role =
-                recorded.name.split_once(" : ").is_some_and(|(role, _)| role.rsplit(['.', '/']).next() == target.rsplit(['.', '/']).next());
-            !target.is_empty() && (is_role || std::path::Path::new(file).file_name() == std::path::Path::new(target).file_name())
+            let is_role = recorded.name.split_once(" : ").is_some_and(|(role, _)| {
+                role.rsplit(['.', '/']).next() == target.rsplit(['.', '/']).next()
+            });
+            !target.is_empty()
+                && (is_role
+                    || std::path::Path::new(file).file_name()
+                        == std::path::Path::new(target).file_name())
         };
-        let may_be_included = !self.includes.is_empty() && (!self.visited_files.contains(file) || self.includes.iter().any(names_it));
+        let may_be_included = !self.includes.is_empty()
+            && (!self.visited_files.contains(file) || self.includes.iter().any(names_it));
         may_be_included || self.tasks.iter().any(|task| task.may_be(recorded))
     }
 
     /// Returns each loop that skipped items, with one digest of those items.
     pub(super) fn loops(&self) -> SkippedItems<'_> {
         SkippedItems(
-            self.loops.values().map(|(task, items)| (task, digest(items.iter().map(String::as_str).collect::<String>()))).collect(),
+            self.loops
+                .values()
+                .map(|(task, items)| {
+                    (task, digest(items.iter().map(String::as_str).collect::<String>()))
+                })
+                .collect(),
         )
     }
 }
@@ -115,7 +142,8 @@ impl SkippedItems<'_> {
         self.0.iter().find(|(task, _)| task.place == place).map(|(_, items)| items.clone())
     }
 
-    /// Returns true if a recorded item may be skipped now. It cannot be if its loop skips the same items as it did `previously`.
+    /// Returns true if a recorded item may be skipped now. It cannot be if its loop skips the same
+    /// items as it did `previously`.
     pub(super) fn may_contain(&self, recorded: &Recorded<'_>, previously: Option<&String>) -> bool {
         let mut loops = self.0.iter().filter(|(task, _)| task.may_be(recorded)).peekable();
         loops.peek().is_some() && loops.all(|(_, items)| Some(items) != previously)

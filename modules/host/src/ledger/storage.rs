@@ -21,12 +21,14 @@ struct Head {
     version: u32,
 }
 
-/// Fails if a later release has written the file. It must not be mistaken for a damaged file and set aside.
+/// Fails if a later release has written the file. It must not be mistaken for a damaged file and
+/// set aside.
 fn refuse_newer(file: &Path) -> Result<(), String> {
     match store::read::<Head>(file) {
-        Ok(Head { version }) if version > VERSION => {
-            Err(format!("{} was written by a newer version of this program ({version})", file.display()))
-        }
+        Ok(Head { version }) if version > VERSION => Err(format!(
+            "{} was written by a newer version of this program ({version})",
+            file.display()
+        )),
         _ => Ok(()),
     }
 }
@@ -67,10 +69,18 @@ impl Blobs for NoContent {
 }
 
 /// Records a run that has no active agent: either it was killed, or a caller passes it in format 1.
-pub(crate) fn record_past_run(run: Run, declarations: &[Declaration], undone: &[Undone]) -> Result<(), String> {
+pub(crate) fn record_past_run(
+    run: Run,
+    declarations: &[Declaration],
+    undone: &[Undone],
+) -> Result<(), String> {
     let mut host = Host::without_http(Box::new(NoContent));
-    let settled: Vec<(Name, ResourceId)> = undone.iter().flat_map(super::version1::removed_resources).collect();
-    update(|ledger| ledger.record_run(&mut host, &RunReport::of(run), declarations, &settled, Ending::Earlier)).map(drop)
+    let settled: Vec<(Name, ResourceId)> =
+        undone.iter().flat_map(super::version1::removed_resources).collect();
+    update(|ledger| {
+        ledger.record_run(&mut host, &RunReport::of(run), declarations, &settled, Ending::Earlier)
+    })
+    .map(drop)
 }
 
 /// Renames a project, or forgets it if `to` is `None`. Returns the number of its tasks.
@@ -80,7 +90,8 @@ pub(crate) fn rename(project: &str, to: Option<&str>) -> Result<usize, String> {
     }
     let count = update(|ledger| {
         let own = ledger.deployments.iter().filter(|deployment| deployment.project == project);
-        let own: Vec<(String, usize)> = own.map(|deployment| (deployment.host.clone(), deployment.tasks.len())).collect();
+        let own: Vec<(String, usize)> =
+            own.map(|deployment| (deployment.host.clone(), deployment.tasks.len())).collect();
         for (host, to) in own.iter().filter_map(|(host, _)| Some((host, to?))) {
             let name = |project: &str| Name { project: project.to_owned(), host: host.clone() };
             // An empty clone means that the user explicitly assigned these tasks to the project.
@@ -102,7 +113,9 @@ impl Ledger {
     /// Returns the paths of the files into which secrets were written.
     pub(crate) fn secret_files(&self) -> HashSet<String> {
         let entries = self.deployments.iter().flat_map(|deployment| &deployment.resources);
-        let secret = entries.filter(|(_, entry)| entry.secret && !entry.absent).filter_map(|(id, _)| id.container().unwrap_or(id).path());
+        let secret = entries
+            .filter(|(_, entry)| entry.secret && !entry.absent)
+            .filter_map(|(id, _)| id.container().unwrap_or(id).path());
         secret.map(|path| crate::tidy(&path)).collect()
     }
 
@@ -110,7 +123,13 @@ impl Ledger {
     pub(crate) fn names(&self) -> Vec<Known> {
         let known = |deployment: &Deployment| {
             let name = Name { project: deployment.project.clone(), host: deployment.host.clone() };
-            Known { name, tasks: deployment.declared_tasks().count(), same: 0, missing: 0, last: String::new() }
+            Known {
+                name,
+                tasks: deployment.declared_tasks().count(),
+                same: 0,
+                missing: 0,
+                last: String::new(),
+            }
         };
         self.deployments.iter().map(known).filter(|known| known.tasks > 0).collect()
     }
@@ -120,20 +139,26 @@ impl Host {
     /// Returns true if any project has recorded this resource, which is not a path.
     pub(crate) fn is_in_ledger(&self, kind: &str, name: &str) -> bool {
         let id = ResourceId::named(kind, name);
-        read().is_ok_and(|ledger| ledger.deployments.iter().any(|deployment| deployment.resources.contains_key(&id)))
+        read().is_ok_and(|ledger| {
+            ledger.deployments.iter().any(|deployment| deployment.resources.contains_key(&id))
+        })
     }
 }
 
-/// Updates the paths whose parent directory is now reached through a link, as after a move of /lib to /usr/lib. Format 1 has paths as
-/// tasks wrote them.
+/// Updates the paths whose parent directory is now reached through a link, as after a move of /lib
+/// to /usr/lib. Format 1 has paths as tasks wrote them.
 fn resolve_links(deployment: &mut Deployment) {
     let mut directories: HashMap<PathBuf, Option<PathBuf>> = HashMap::new();
     deployment.move_paths(|path, entry| {
         let path = to_path(path);
         let parent = path.parent().filter(|parent| parent.is_absolute())?;
-        let resolved = directories.entry(parent.to_owned()).or_insert_with(|| std::fs::canonicalize(parent).ok());
-        let moved = resolved.as_ref().filter(|resolved| *resolved != parent)?.join(path.file_name()?);
-        // The link may lead to somebody else's file. Only a file that has kept its modification time is certainly the same.
+        let resolved = directories
+            .entry(parent.to_owned())
+            .or_insert_with(|| std::fs::canonicalize(parent).ok());
+        let moved =
+            resolved.as_ref().filter(|resolved| *resolved != parent)?.join(path.file_name()?);
+        // The link may lead to somebody else's file. Only a file that has kept its modification
+        // time is certainly the same.
         if entry.origin == Origin::Created && (entry.mark.is_none() || entry.mark != mark(&moved)) {
             entry.origin = Origin::Unknown;
         }

@@ -1,6 +1,8 @@
 //! Collects the resources that a task declares or changes, while its module runs.
 
-use super::model::{Aspects, CRONTAB, Check, Claim, EDIT, Removal, ResourceId, TaskRecord, digest, is_path_kind};
+use super::model::{
+    Aspects, CRONTAB, Check, Claim, EDIT, Removal, ResourceId, TaskRecord, digest, is_path_kind,
+};
 use super::parts::{Part, PartKind, quoted};
 use super::policy::{self, FileUse};
 use super::secret_names::TaskSecrets;
@@ -26,7 +28,8 @@ const MAX_ARGUMENT_BYTES: usize = 64 << 10;
 pub struct Declaration {
     /// Identifies it in the journal. `None` if it comes from the journal of an earlier release.
     pub(super) id: Option<u64>,
-    /// The project and host. `None` for handlers, removals and commands, whose changes count but declare nothing.
+    /// The project and host. `None` for handlers, removals and commands, whose changes count but
+    /// declare nothing.
     pub(super) owner: Option<Name>,
     /// The task, without its claims and runs.
     pub(super) task: TaskRecord,
@@ -112,10 +115,14 @@ impl TrackedTask {
             return None;
         }
         // A hasher has random keys.
-        let mut declaration = Declaration { id: Some(RandomState::new().hash_one(request.id)), ..Declaration::default() };
+        let mut declaration = Declaration {
+            id: Some(RandomState::new().hash_one(request.id)),
+            ..Declaration::default()
+        };
         declaration.task.module.clone_from(&request.module);
         if let Some(record) = &request.record {
-            declaration.owner = Some(Name { project: record.project.clone(), host: record.host.clone() });
+            declaration.owner =
+                Some(Name { project: record.project.clone(), host: record.host.clone() });
             declaration.has_secrets = record.secret;
             declaration.task = TaskRecord {
                 name: record.name.clone(),
@@ -124,19 +131,34 @@ impl TrackedTask {
                 environment: if record.secret { Vec::new() } else { request.environment.clone() },
                 directory: request.folder.clone(),
                 declarer: request.declarer.clone(),
-                handlers: request.owes.iter().map(|owed| (owed.play.clone(), owed.handler.clone())).collect(),
+                handlers: request
+                    .owes
+                    .iter()
+                    .map(|owed| (owed.play.clone(), owed.handler.clone()))
+                    .collect(),
                 ..declaration.task
             };
         }
         let owns_files = policy::file_use(&request.module) == FileUse::Owns;
-        Some(TrackedTask { declaration, secrets, is_live: request.live, owns_files, findings: IndexMap::new() })
+        Some(TrackedTask {
+            declaration,
+            secrets,
+            is_live: request.live,
+            owns_files,
+            findings: IndexMap::new(),
+        })
     }
 
     fn path(&mut self, at: &Path, kind: &str, name: &Path, existed: bool) -> &mut Finding {
         let id = ResourceId::of_path(at);
         let is_live = self.is_live;
         self.findings.entry(id.clone()).or_insert_with(|| {
-            let mut finding = Finding::new(id, kind, shown_path(&name.components().collect::<PathBuf>()), existed);
+            let mut finding = Finding::new(
+                id,
+                kind,
+                shown_path(&name.components().collect::<PathBuf>()),
+                existed,
+            );
             finding.marks.0 = (is_live && existed).then(|| mark(at)).flatten();
             finding
         })
@@ -144,81 +166,121 @@ impl TrackedTask {
 
     fn named(&mut self, kind: &str, name: &str, existed: bool) -> &mut Finding {
         let id = ResourceId::named(kind, name);
-        self.findings.entry(id.clone()).or_insert_with(|| Finding::new(id, kind, name.to_owned(), existed))
+        self.findings
+            .entry(id.clone())
+            .or_insert_with(|| Finding::new(id, kind, name.to_owned(), existed))
     }
 
     fn part(&mut self, container: ResourceId, before: &str, part: &Part, is_secret: bool) {
         let Some(holder) = self.findings.get_mut(&container) else { return };
         holder.removal = Removal::IfEmpty;
-        let holder = if container.is_path() { holder.name.clone() } else { format!("the crontab of {}", holder.name) };
-        let id =
-            |kind: &PartKind, key: &str| ResourceId::Part { container: container.clone().into(), kind: kind.clone(), key: digest(key) };
+        let holder = if container.is_path() {
+            holder.name.clone()
+        } else {
+            format!("the crontab of {}", holder.name)
+        };
+        let id = |kind: &PartKind, key: &str| ResourceId::Part {
+            container: container.clone().into(),
+            kind: kind.clone(),
+            key: digest(key),
+        };
         // The text of a line is its name.
-        let is_name_secret = is_secret && matches!(part.kind, PartKind::Lines(_)) || self.secrets.include(&part.label.1);
-        let name = if is_name_secret { super::secret_names::MASK.to_owned() } else { quoted(&self.secrets.mask(&part.label.1)) };
+        let is_name_secret = is_secret && matches!(part.kind, PartKind::Lines(_))
+            || self.secrets.include(&part.label.1);
+        let name = if is_name_secret {
+            super::secret_names::MASK.to_owned()
+        } else {
+            quoted(&self.secrets.mask(&part.label.1))
+        };
         let own = id(&part.kind, &part.key);
-        let finding = Finding::new(own.clone(), part.label.0, format!("{name} in {holder}"), part.is_in(before));
+        let finding = Finding::new(
+            own.clone(),
+            part.label.0,
+            format!("{name} in {holder}"),
+            part.is_in(before),
+        );
         let finding = self.findings.entry(own).or_insert(finding);
         finding.claim.incidental = false;
         finding.secret = is_secret || part.kind == PartKind::Password;
         finding.replaces = part.replaces.as_ref().map(|line| id(&PartKind::Lines(1), line));
     }
 
-    /// Completes the declaration once the module has returned. `is_read_only` is true for modules that declare nothing.
+    /// Completes the declaration once the module has returned. `is_read_only` is true for modules
+    /// that declare nothing.
     pub fn finish(self, args: &Map, is_read_only: bool, failed: bool) -> Option<Declaration> {
         let TrackedTask { mut declaration, secrets, is_live, findings, .. } = self;
         let module = declaration.task.module.clone();
-        let (file_use, keeps_content) = (policy::file_use(&module), policy::keeps_content(&module, args));
+        let (file_use, keeps_content) =
+            (policy::file_use(&module), policy::keeps_content(&module, args));
         declaration.failed = failed;
         declaration.reads.retain(|id| !findings.contains_key(id));
         for mut finding in findings.into_values().filter(|finding| finding.changed || !failed) {
             if let ResourceId::Path(path) = &finding.claim.id {
                 finding.secret_components = secrets.components_in(path);
-                finding.marks.1 = if is_live && finding.changed { mark(&super::model::to_path(path)) } else { finding.marks.0.clone() };
+                finding.marks.1 = if is_live && finding.changed {
+                    mark(&super::model::to_path(path))
+                } else {
+                    finding.marks.0.clone()
+                };
                 if finding.removal == Removal::Never {
                     finding.removal = file_use.removal();
                 }
                 // Any other module writes a whole file to change only a part of it.
                 finding.sets_content &= file_use == FileUse::Owns || finding.kind == "link";
                 let is_file = finding.kind == "file" && !finding.absent;
-                finding.claim.aspects.content =
-                    finding.sets_content && !(is_file && keeps_content) || is_file && policy::downloads(&module);
+                finding.claim.aspects.content = finding.sets_content && !(is_file && keeps_content)
+                    || is_file && policy::downloads(&module);
             }
             finding.name = secrets.mask(&finding.name);
             declaration.findings.push(finding);
         }
-        let declares_nothing =
-            is_read_only || policy::declares_nothing(&module) || declaration.ran_command && !policy::is_external(&module);
+        let declares_nothing = is_read_only
+            || policy::declares_nothing(&module)
+            || declaration.ran_command && !policy::is_external(&module);
         if declaration.findings.is_empty() && (declares_nothing || failed) {
             declaration.owner = None;
         }
         if declaration.owner.is_none() {
-            return (is_live && (declaration.changed || declaration.ran_command)).then_some(declaration);
+            return (is_live && (declaration.changed || declaration.ran_command))
+                .then_some(declaration);
         }
         declaration.add_unlocated_edits(args);
         declaration.task.check = declaration.check(args);
-        declaration.task.location = ["path", "dest"].iter().find_map(|name| args.get(*name)).map(|path| digest(path.to_string()));
+        declaration.task.location = ["path", "dest"]
+            .iter()
+            .find_map(|name| args.get(*name))
+            .map(|path| digest(path.to_string()));
         declaration.task.args = recorded_arguments(&declaration, args, &secrets);
         Some(declaration)
     }
 }
 
 impl Declaration {
-    /// Adds an entry for each file that the task has edited without declaring a part, so that prune can name the edit.
+    /// Adds an entry for each file that the task has edited without declaring a part, so that prune
+    /// can name the edit.
     fn add_unlocated_edits(&mut self, args: &Map) {
-        if policy::state(args) == Some("absent") || self.findings.iter().any(|finding| !finding.claim.incidental) {
+        if policy::state(args) == Some("absent")
+            || self.findings.iter().any(|finding| !finding.claim.incidental)
+        {
             return;
         }
-        let edited = self.findings.iter().filter(|finding| finding.changed && finding.existed && !finding.absent && finding.kind == "file");
-        let edit = |file: &Finding| Finding::new(edit_id(&self.task, &file.name), EDIT, format!("of {}", file.name), false);
+        let edited = self.findings.iter().filter(|finding| {
+            finding.changed && finding.existed && !finding.absent && finding.kind == "file"
+        });
+        let edit = |file: &Finding| {
+            Finding::new(edit_id(&self.task, &file.name), EDIT, format!("of {}", file.name), false)
+        };
         let edits: Vec<Finding> = edited.map(edit).collect();
         self.findings.extend(edits);
     }
 
     fn check(&self, args: &Map) -> Check {
         let module = self.task.module.as_str();
-        let has_only_paths = !self.findings.is_empty() && self.findings.iter().all(|finding| finding.claim.id.is_path());
-        let is_recorded_whole = policy::file_use(module) == FileUse::Owns && has_only_paths && !policy::sets_unrecorded_state(args);
+        let has_only_paths = !self.findings.is_empty()
+            && self.findings.iter().all(|finding| finding.claim.id.is_path());
+        let is_recorded_whole = policy::file_use(module) == FileUse::Owns
+            && has_only_paths
+            && !policy::sets_unrecorded_state(args);
         if policy::is_external(module) {
             Check::Impossible
         } else if is_recorded_whole || policy::declares_nothing(module) {
@@ -233,17 +295,24 @@ pub(super) fn edit_id(task: &TaskRecord, file: &str) -> ResourceId {
     ResourceId::named(EDIT, &format!("{} {file}", task.identity))
 }
 
-fn recorded_arguments(declaration: &Declaration, args: &Map, secrets: &TaskSecrets) -> Option<serde_json::Value> {
+fn recorded_arguments(
+    declaration: &Declaration,
+    args: &Map,
+    secrets: &TaskSecrets,
+) -> Option<serde_json::Value> {
     let mut args = args.clone();
     if declaration.has_secrets {
-        // An account can be checked without its password. No other task keeps its meaning without an argument.
+        // An account can be checked without its password. No other task keeps its meaning without
+        // an argument.
         args.retain(|name, _| !matches!(name.as_str(), Some("password" | "ssh_key_passphrase")));
-        if declaration.task.module != "user" || !args.values().all(|value| secrets.is_public(value)) {
+        if declaration.task.module != "user" || !args.values().all(|value| secrets.is_public(value))
+        {
             return None;
         }
     }
     let json = Value::from(args).to_json();
-    (declaration.task.check != Check::Impossible && json.to_string().len() <= MAX_ARGUMENT_BYTES).then_some(json)
+    (declaration.task.check != Check::Impossible && json.to_string().len() <= MAX_ARGUMENT_BYTES)
+        .then_some(json)
 }
 
 impl Host {
@@ -263,7 +332,8 @@ impl Host {
         self.current.get_mut::<TrackedTask>().filter(|tracker| tracker.is_live == is_live)
     }
 
-    /// Runs `work` without recording the paths that it visits, for a task that sets attributes throughout a tree.
+    /// Runs `work` without recording the paths that it visits, for a task that sets attributes
+    /// throughout a tree.
     pub fn untracked<T>(&mut self, work: impl FnOnce(&mut Host) -> T) -> T {
         let (tracker, changes) = (self.take_tracked(), self.count_changes());
         let result = work(self);
@@ -280,30 +350,44 @@ impl Host {
     }
 
     /// Declares a part of a file. Call it before the file is written; `before` is its current text.
-    pub fn declare_part(&mut self, path: &Path, before: &str, part: &Part) -> Result<(), ModuleError> {
+    pub fn declare_part(
+        &mut self,
+        path: &Path,
+        before: &str,
+        part: &Part,
+    ) -> Result<(), ModuleError> {
         if self.tracker().is_none() {
             return Ok(());
         }
         self.track_path(path, &Desired { follow: true, ..Desired::default() })?;
         let container = ResourceId::of_path(&self.files().followed(path)?);
         let is_secret = self.secret || self.holds_secret(path);
-        self.tracker().into_iter().for_each(|tracker| tracker.part(container.clone(), before, part, is_secret));
+        self.tracker()
+            .into_iter()
+            .for_each(|tracker| tracker.part(container.clone(), before, part, is_secret));
         Ok(())
     }
 
     /// Declares a job or variable of a crontab, like `declare_part`.
-    pub fn declare_cron_part(&mut self, crontab: &Crontab, before: &str, part: &Part) -> Result<(), ModuleError> {
+    pub fn declare_cron_part(
+        &mut self,
+        crontab: &Crontab,
+        before: &str,
+        part: &Part,
+    ) -> Result<(), ModuleError> {
         let user = match crontab {
             Crontab::File(path) => return self.declare_part(path, before, part),
             Crontab::User(user) => user.as_deref(),
         };
-        let account = user.map_or_else(|| self.names().user_name(rustix::process::geteuid().as_raw()), |user| Ok(user.to_owned()))?;
+        let account = user.map_or_else(
+            || self.names().user_name(rustix::process::geteuid().as_raw()),
+            |user| Ok(user.to_owned()),
+        )?;
         let (id, is_secret) = (ResourceId::named(CRONTAB, &account), self.secret);
         if let Some(tracker) = self.tracker() {
-            tracker
-                .findings
-                .entry(id.clone())
-                .or_insert_with(|| Finding::new(id.clone(), CRONTAB, Crontab::name(user), !before.is_empty()));
+            tracker.findings.entry(id.clone()).or_insert_with(|| {
+                Finding::new(id.clone(), CRONTAB, Crontab::name(user), !before.is_empty())
+            });
             tracker.part(id, before, part, is_secret);
         }
         Ok(())
@@ -315,7 +399,9 @@ impl Host {
             return Ok(());
         }
         let is_link = matches!(desired.entry, Some(Entry::Link(_)));
-        let follow = desired.follow && !is_link && !matches!(desired.entry, Some(Entry::Absent | Entry::Hard(_)));
+        let follow = desired.follow
+            && !is_link
+            && !matches!(desired.entry, Some(Entry::Absent | Entry::Hard(_)));
         let mut links = Vec::new();
         let at = self.files().resolve_by(path, follow, &mut links)?;
         // The module may have followed a link itself.
@@ -344,7 +430,12 @@ impl Host {
         // With `follow`, the attributes of a link are those of its target.
         if !(is_link && desired.follow) {
             let mode = desired.mode.is_some() && kind != FileKind::Link;
-            finding.claim.aspects |= Aspects { content: false, mode, owner: desired.owner.is_some(), group: desired.group.is_some() };
+            finding.claim.aspects |= Aspects {
+                content: false,
+                mode,
+                owner: desired.owner.is_some(),
+                group: desired.group.is_some(),
+            };
         }
         Ok(())
     }
@@ -352,7 +443,12 @@ impl Host {
     /// Records a change to the path `at`, whose links are resolved.
     pub(crate) fn track_path_change(&mut self, at: &Path, change: &Change) {
         if let Some(tracker) = self.tracker() {
-            let finding = tracker.path(at, &change.kind, Path::new(&change.name), change.action != Action::Create);
+            let finding = tracker.path(
+                at,
+                &change.kind,
+                Path::new(&change.name),
+                change.action != Action::Create,
+            );
             (finding.changed, finding.absent) = (true, change.action == Action::Delete);
         }
     }
@@ -379,14 +475,22 @@ impl Host {
         };
         self.track_external_path_change(&Change::new(Action::Create, kind, shown_path(path)));
         if stat.is_dir() {
-            let mut children: Vec<PathBuf> = std::fs::read_dir(path).into_iter().flatten().flatten().map(|entry| entry.path()).collect();
+            let mut children: Vec<PathBuf> = std::fs::read_dir(path)
+                .into_iter()
+                .flatten()
+                .flatten()
+                .map(|entry| entry.path())
+                .collect();
             children.sort();
             children.iter().for_each(|child| self.track_created_tree(child));
         }
     }
 
     pub(crate) fn track_read(&mut self, at: &Path) {
-        if let Some(tracker) = self.tracker().filter(|tracker| !tracker.owns_files && tracker.declaration.owner.is_some()) {
+        if let Some(tracker) = self
+            .tracker()
+            .filter(|tracker| !tracker.owns_files && tracker.declaration.owner.is_some())
+        {
             tracker.declaration.reads.insert(ResourceId::of_path(at));
         }
     }
@@ -407,7 +511,11 @@ impl Host {
         tracker.declaration.changed = true;
         let existed = change.action != Action::Create;
         if change.kind == CRONTAB {
-            tracker.findings.values_mut().filter(|finding| finding.kind == CRONTAB).for_each(|finding| finding.changed = true);
+            tracker
+                .findings
+                .values_mut()
+                .filter(|finding| finding.kind == CRONTAB)
+                .for_each(|finding| finding.changed = true);
         } else if !is_path_kind(&change.kind) && change.kind != PACKAGE_LISTS {
             let finding = tracker.named(&change.kind, &change.name, existed);
             if !finding.changed {

@@ -1,8 +1,9 @@
-//! Converts from and to format 1, which lists tasks with their resources. Released programs read the ledger in that form.
+//! Converts from and to format 1, which lists tasks with their resources. Released programs read
+//! the ledger in that form.
 
 use super::model::{
-    Aspects, CRONTAB, Check, Claim, Content, Deployment, EDIT, Entry, Ledger, Origin, Removal, ResourceId, Status, TaskRecord, VERSION,
-    digest, is_path_kind,
+    Aspects, CRONTAB, Check, Claim, Content, Deployment, EDIT, Entry, Ledger, Origin, Removal,
+    ResourceId, Status, TaskRecord, VERSION, digest, is_path_kind,
 };
 use super::policy::{self, FileUse};
 use super::prune::Orphan;
@@ -20,12 +21,19 @@ fn id_of(resource: &Resource) -> ResourceId {
     }
 }
 
-/// Returns the entries for one resource of a format 1 task. `edited` has the files to which any of the project's tasks adds a part.
-fn entries(task: &TaskRecord, resource: &Resource, edited: &HashSet<ResourceId>) -> Vec<(Claim, Entry)> {
+/// Returns the entries for one resource of a format 1 task. `edited` has the files to which any of
+/// the project's tasks adds a part.
+fn entries(
+    task: &TaskRecord,
+    resource: &Resource,
+    edited: &HashSet<ResourceId>,
+) -> Vec<(Claim, Entry)> {
     let id = id_of(resource);
     let file_use = policy::file_use(&task.module);
-    let holds_part = policy::added_parts_in_version1(&task.module) && matches!(resource.kind.as_str(), "file" | CRONTAB);
-    // Format 1 marked a file as made, for all of its tasks, once any of them had added a part. `whole` is reliable.
+    let holds_part = policy::added_parts_in_version1(&task.module)
+        && matches!(resource.kind.as_str(), "file" | CRONTAB);
+    // Format 1 marked a file as made, for all of its tasks, once any of them had added a part.
+    // `whole` is reliable.
     let origin = match (resource.made, edited.contains(&id)) {
         (false, _) => Origin::Existing,
         (true, true) if !resource.whole => Origin::Unknown,
@@ -43,18 +51,30 @@ fn entries(task: &TaskRecord, resource: &Resource, edited: &HashSet<ResourceId>)
         _ => Removal::Never,
     };
     let Resource { kind, name, absent, secret, mark, .. } = resource.clone();
-    let entry = Entry { kind, name, origin, absent, secret, removal, content, mark, ..Entry::default() };
-    // Only the modules of these kinds report their resources in every run, and a package may be a dependency.
+    let entry =
+        Entry { kind, name, origin, absent, secret, removal, content, mark, ..Entry::default() };
+    // Only the modules of these kinds report their resources in every run, and a package may be a
+    // dependency.
     let is_named_by_task = match resource.kind.as_str() {
         "user" | "group" | "unit" | "port" | "container" | "network" | "mount" => true,
-        "package" => task.args.as_ref().is_none_or(|args| args.to_string().contains(&resource.name)),
+        "package" => {
+            task.args.as_ref().is_none_or(|args| args.to_string().contains(&resource.name))
+        }
         _ => id.is_path() && file_use == FileUse::Owns,
     };
-    let mut entries = vec![(Claim { id, incidental: !is_named_by_task, aspects: Aspects::default() }, entry)];
+    let mut entries =
+        vec![(Claim { id, incidental: !is_named_by_task, aspects: Aspects::default() }, entry)];
     if holds_part && resource.made && task.argument("state") != Some("absent") {
         let name = format!("of {} by the task `{}`", resource.name, task.name);
-        let claim = Claim { id: edit_id(task, &resource.name), incidental: true, aspects: Aspects::default() };
-        entries.push((claim, Entry { kind: EDIT.into(), name, origin: Origin::Unknown, ..Entry::default() }));
+        let claim = Claim {
+            id: edit_id(task, &resource.name),
+            incidental: true,
+            aspects: Aspects::default(),
+        };
+        entries.push((
+            claim,
+            Entry { kind: EDIT.into(), name, origin: Origin::Unknown, ..Entry::default() },
+        ));
     }
     entries
 }
@@ -69,13 +89,31 @@ impl Ledger {
         self.version = VERSION;
         let tasks = std::mem::take(&mut self.version1_tasks);
         let part_tasks = tasks.iter().filter(|task| policy::added_parts_in_version1(&task.module));
-        let edited: HashSet<ResourceId> =
-            part_tasks.flat_map(|task| &task.resources).filter(|r| r.kind != "directory").map(id_of).collect();
+        let edited: HashSet<ResourceId> = part_tasks
+            .flat_map(|task| &task.resources)
+            .filter(|r| r.kind != "directory")
+            .map(id_of)
+            .collect();
         for task in tasks {
             let index = self.deployment_index(&task.project, &task.host);
-            let v1::Task { name, place, module, identity, args, environment, since, set, dropped, clone, resources, .. } = task;
-            let (status, location) = (dropped.map_or(Status::Declared, Status::Dropped), location(args.as_ref()));
-            let check = if policy::declares_nothing(&module) { Check::StateOnly } else { Check::Replay };
+            let v1::Task {
+                name,
+                place,
+                module,
+                identity,
+                args,
+                environment,
+                since,
+                set,
+                dropped,
+                clone,
+                resources,
+                ..
+            } = task;
+            let (status, location) =
+                (dropped.map_or(Status::Declared, Status::Dropped), location(args.as_ref()));
+            let check =
+                if policy::declares_nothing(&module) { Check::StateOnly } else { Check::Replay };
             let mut record = TaskRecord {
                 name,
                 place,
@@ -91,10 +129,19 @@ impl Ledger {
                 check,
                 ..TaskRecord::default()
             };
-            for (claim, entry) in resources.iter().flat_map(|resource| entries(&record, resource, &edited)).collect::<Vec<_>>() {
-                // The last task has the final state, but any task may have the secret, or have written the whole file.
+            for (claim, entry) in resources
+                .iter()
+                .flat_map(|resource| entries(&record, resource, &edited))
+                .collect::<Vec<_>>()
+            {
+                // The last task has the final state, but any task may have the secret, or have
+                // written the whole file.
                 let known = self.deployments[index].resources.entry(claim.id.clone()).or_default();
-                let removal = if known.removal == Removal::IfUnchanged { known.removal } else { entry.removal };
+                let removal = if known.removal == Removal::IfUnchanged {
+                    known.removal
+                } else {
+                    entry.removal
+                };
                 *known = Entry { secret: known.secret || entry.secret, removal, ..entry };
                 record.claims.push(claim);
             }
@@ -105,52 +152,129 @@ impl Ledger {
 
     /// Returns the ledger in format 1, which represents a part by its file.
     pub(crate) fn to_version1(&self) -> v1::Ledger {
-        let tasks = self.deployments.iter().flat_map(|deployment| deployment.tasks.iter().map(move |task| task_of(deployment, task)));
+        let tasks = self.deployments.iter().flat_map(|deployment| {
+            deployment.tasks.iter().map(move |task| task_of(deployment, task))
+        });
         let tasks = tasks.filter(|task| !task.resources.is_empty()).collect();
-        v1::Ledger { version: v1::VERSION, runs: self.runs.iter().map(|recorded| recorded.run.clone()).collect(), tasks }
+        v1::Ledger {
+            version: v1::VERSION,
+            runs: self.runs.iter().map(|recorded| recorded.run.clone()).collect(),
+            tasks,
+        }
     }
 }
 
 fn resource_of(entry: &Entry) -> Resource {
     let Entry { kind, name, absent, secret, mark, .. } = entry.clone();
-    Resource { kind, name, absent, made: entry.origin == Origin::Created, whole: false, mark, secret }
+    Resource {
+        kind,
+        name,
+        absent,
+        made: entry.origin == Origin::Created,
+        whole: false,
+        mark,
+        secret,
+    }
 }
 
 fn task_of(deployment: &Deployment, task: &TaskRecord) -> v1::Task {
     let entry = |id: &ResourceId| deployment.resources.get(id);
-    let created_parts = task.claims.iter().filter(|claim| entry(&claim.id).is_some_and(|entry| entry.origin == Origin::Created));
-    let with_new_part: HashSet<&ResourceId> = created_parts.filter_map(|claim| claim.id.container()).collect();
+    let created_parts = task
+        .claims
+        .iter()
+        .filter(|claim| entry(&claim.id).is_some_and(|entry| entry.origin == Origin::Created));
+    let with_new_part: HashSet<&ResourceId> =
+        created_parts.filter_map(|claim| claim.id.container()).collect();
     let resource = |claim: &Claim| {
-        let mut resource = resource_of(entry(&claim.id).filter(|entry| entry.kind != EDIT && claim.id.container().is_none())?);
+        let mut resource = resource_of(
+            entry(&claim.id)
+                .filter(|entry| entry.kind != EDIT && claim.id.container().is_none())?,
+        );
         if with_new_part.contains(&claim.id) {
             resource.gets_a_part();
         }
         Some(resource)
     };
-    let TaskRecord { name, place, module, identity, args, environment, since, set, clone, .. } = task.clone();
+    let TaskRecord { name, place, module, identity, args, environment, since, set, clone, .. } =
+        task.clone();
     let dropped = match &task.status {
         Status::Declared => None,
         Status::Skipped(run) | Status::Dropped(run) => Some(run.clone()),
     };
-    let resources = task.version1_resources.clone().unwrap_or_else(|| task.claims.iter().filter_map(resource).collect());
+    let resources = task
+        .version1_resources
+        .clone()
+        .unwrap_or_else(|| task.claims.iter().filter_map(resource).collect());
     let (project, host) = (deployment.project.clone(), deployment.host.clone());
-    v1::Task { project, host, name, place, module, identity, args, environment, since, set, dropped, clone, resources }
+    v1::Task {
+        project,
+        host,
+        name,
+        place,
+        module,
+        identity,
+        args,
+        environment,
+        since,
+        set,
+        dropped,
+        clone,
+        resources,
+    }
 }
 
 /// Converts a task from the journal of an earlier release.
 pub(crate) fn declaration_of(seen: Seen) -> Declaration {
-    let Seen { record: Record { project, host, name, place, identity, secret }, module, args, environment, changed, resources } =
-        seen.trimmed();
+    let Seen {
+        record: Record { project, host, name, place, identity, secret },
+        module,
+        args,
+        environment,
+        changed,
+        resources,
+    } = seen.trimmed();
     let location = location(args.as_ref());
-    let task = TaskRecord { name, place, module, identity, args, environment, location, check: Check::Replay, ..TaskRecord::default() };
-    let edited: HashSet<ResourceId> = resources.iter().filter(|_| policy::added_parts_in_version1(&task.module)).map(id_of).collect();
+    let task = TaskRecord {
+        name,
+        place,
+        module,
+        identity,
+        args,
+        environment,
+        location,
+        check: Check::Replay,
+        ..TaskRecord::default()
+    };
+    let edited: HashSet<ResourceId> = resources
+        .iter()
+        .filter(|_| policy::added_parts_in_version1(&task.module))
+        .map(id_of)
+        .collect();
     let finding = |(claim, entry): (Claim, Entry)| {
         let mark = claim.id.path().and_then(|path| mark(&path));
-        let finding = Finding::new(claim.id.clone(), &entry.kind, entry.name, entry.origin != Origin::Created);
-        Finding { claim, absent: entry.absent, changed, secret: entry.secret, removal: entry.removal, marks: (None, mark), ..finding }
+        let finding = Finding::new(
+            claim.id.clone(),
+            &entry.kind,
+            entry.name,
+            entry.origin != Origin::Created,
+        );
+        Finding {
+            claim,
+            absent: entry.absent,
+            changed,
+            secret: entry.secret,
+            removal: entry.removal,
+            marks: (None, mark),
+            ..finding
+        }
     };
-    let findings: Vec<Finding> = resources.iter().flat_map(|resource| entries(&task, resource, &edited)).map(finding).collect();
-    let owner = (!findings.is_empty() || !policy::declares_nothing(&task.module)).then_some(Name { project, host });
+    let findings: Vec<Finding> = resources
+        .iter()
+        .flat_map(|resource| entries(&task, resource, &edited))
+        .map(finding)
+        .collect();
+    let owner = (!findings.is_empty() || !policy::declares_nothing(&task.module))
+        .then_some(Name { project, host });
     Declaration { owner, task, findings, has_secrets: secret, changed, ..Declaration::default() }
 }
 
@@ -160,9 +284,19 @@ pub(crate) fn seen_of(declaration: &Declaration) -> Option<Seen> {
         let Finding { kind, name, absent, secret, .. } = finding.clone();
         Resource { kind, name, absent, made: !finding.existed, whole: false, mark: None, secret }
     };
-    let findings = declaration.findings.iter().filter(|finding| finding.claim.id.container().is_none() && finding.kind != EDIT);
+    let findings = declaration
+        .findings
+        .iter()
+        .filter(|finding| finding.claim.id.container().is_none() && finding.kind != EDIT);
     Some(Seen {
-        record: Record { project, host, name: task.name, place: task.place, identity: task.identity, secret: declaration.has_secrets },
+        record: Record {
+            project,
+            host,
+            name: task.name,
+            place: task.place,
+            identity: task.identity,
+            secret: declaration.has_secrets,
+        },
         module: task.module,
         args: task.args,
         environment: task.environment,
@@ -173,7 +307,11 @@ pub(crate) fn seen_of(declaration: &Declaration) -> Option<Seen> {
 
 pub(super) fn removed_resources(undone: &Undone) -> Vec<(Name, ResourceId)> {
     let name = Name { project: undone.task.project.clone(), host: undone.task.host.clone() };
-    let removed = undone.task.resources.iter().filter(|resource| !undone.left.iter().any(|left| left.is(resource)));
+    let removed = undone
+        .task
+        .resources
+        .iter()
+        .filter(|resource| !undone.left.iter().any(|left| left.is(resource)));
     removed.map(|resource| (name.clone(), id_of(resource))).collect()
 }
 
@@ -185,13 +323,20 @@ pub(super) fn ledger_for_undo(undo: &Undo) -> Ledger {
         let project = by.strip_prefix("the project ").unwrap_or(by).to_owned();
         v1::Task { project, dropped: None, resources: vec![resource.clone()], ..undo.task.clone() }
     };
-    let mut ledger = Ledger { version1_tasks: [dropped].into_iter().chain(undo.others.iter().map(other)).collect(), ..Ledger::default() };
+    let mut ledger = Ledger {
+        version1_tasks: [dropped].into_iter().chain(undo.others.iter().map(other)).collect(),
+        ..Ledger::default()
+    };
     ledger.migrate();
     ledger
 }
 
 pub(super) fn retained(orphan: &Orphan, why: String) -> RetainedResource {
-    RetainedResource { resource: resource_of(&orphan.entry), why, given_up: orphan.retention.as_ref().is_some_and(|kept| kept.is_final) }
+    RetainedResource {
+        resource: resource_of(&orphan.entry),
+        why,
+        given_up: orphan.retention.as_ref().is_some_and(|kept| kept.is_final),
+    }
 }
 
 #[cfg(test)]
@@ -200,14 +345,27 @@ mod tests {
 
     #[test]
     fn released_ledgers_migrate_without_loss() {
-        for fixture in ["released/ledger.json", "runs/released/ledger.json", "released/c0b52f9c/ledger/ledger.json"] {
-            let text = std::fs::read_to_string(format!("{}/../../engine/tests/{fixture}", env!("CARGO_MANIFEST_DIR"))).unwrap();
+        for fixture in [
+            "released/ledger.json",
+            "runs/released/ledger.json",
+            "released/c0b52f9c/ledger/ledger.json",
+        ] {
+            let text = std::fs::read_to_string(format!(
+                "{}/../../engine/tests/{fixture}",
+                env!("CARGO_MANIFEST_DIR")
+            ))
+            .unwrap();
             let mut ledger: Ledger = serde_json::from_str(&text).unwrap();
             ledger.migrate();
             let written = serde_json::to_string(&ledger).unwrap();
             let reread: Ledger = serde_json::from_str(&written).unwrap();
-            assert_eq!(reread.to_version1(), serde_json::from_str::<v1::Ledger>(&text).unwrap(), "{fixture}");
-            // Released versions leave a file alone only if they can parse it and find a later version.
+            assert_eq!(
+                reread.to_version1(),
+                serde_json::from_str::<v1::Ledger>(&text).unwrap(),
+                "{fixture}"
+            );
+            // Released versions leave a file alone only if they can parse it and find a later
+            // version.
             assert_eq!(serde_json::from_str::<v1::Ledger>(&written).unwrap().version, VERSION);
         }
     }

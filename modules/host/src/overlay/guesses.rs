@@ -49,7 +49,8 @@ impl Guesses {
         }
     }
 
-    /// Returns the description of the earlier planned action that may create the first path assumed missing, if any was.
+    /// Returns the description of the earlier planned action that may create the first path assumed
+    /// missing, if any was.
     pub(crate) fn bringer(&self) -> Option<String> {
         self.paths.values().next().cloned()
     }

@@ -65,7 +65,14 @@ impl Package {
     /// Describes a package to be installed. `homemade` means that it may not follow a
     /// distribution's packaging rules. `archive` is its cached package file, if any.
     pub(crate) fn new(name: &str, homemade: bool, archive: Option<PathBuf>) -> Package {
-        Package { name: PackageName::of(name), homemade, archive, lists: None, elsewhere: BTreeSet::new(), files: OnceLock::new() }
+        Package {
+            name: PackageName::of(name),
+            homemade,
+            archive,
+            lists: None,
+            elsewhere: BTreeSet::new(),
+            files: OnceLock::new(),
+        }
     }
 
     /// Returns the package with the paths that it is known to hold on other hosts of the run.
@@ -78,8 +85,8 @@ impl Package {
         Package { lists, ..self }
     }
 
-    /// Returns the package's paths, read once from its archive, else from the manager's file lists, else from other hosts. Empty if
-    /// unknown.
+    /// Returns the package's paths, read once from its archive, else from the manager's file lists,
+    /// else from other hosts. Empty if unknown.
     fn files(&self) -> &BTreeSet<PathBuf> {
         self.files.get_or_init(|| match (&self.archive, &self.lists) {
             (Some(archive), _) => files_of_archive(archive, self.homemade),
@@ -92,13 +99,17 @@ impl Package {
     /// create it.
     pub(crate) fn may_bring(&self, question: &Question<'_>) -> Option<Likeness> {
         // Match by name first: maintainer scripts may create files that the package does not list.
-        let by_name = question.bringer().likeness(&self.name).filter(|_| !self.name.is_code || !question.is_of_settings());
+        let by_name = question
+            .bringer()
+            .likeness(&self.name)
+            .filter(|_| !self.name.is_code || !question.is_of_settings());
         if by_name.is_some() {
             return by_name;
         }
         // Distribution packages never use certain locations.
         let may_hold = self.homemade || *question.bringer() != Bringer::None;
-        let is_listed = || matches!(question.thing, HostObject::Path(path) if self.files().contains(path));
+        let is_listed =
+            || matches!(question.thing, HostObject::Path(path) if self.files().contains(path));
         if may_hold && is_listed() {
             return Some(Likeness::Listed);
         }
@@ -141,7 +152,8 @@ impl<'a> Question<'a> {
         self.bringer.get_or_init(|| Bringer::of(self.thing))
     }
 
-    /// Returns true if the object is a configuration or data path, which only a package of a similar name would create.
+    /// Returns true if the object is a configuration or data path, which only a package of a
+    /// similar name would create.
     fn is_of_settings(&self) -> bool {
         matches!((self.thing, self.bringer()), (HostObject::Path(_), Bringer::Named(_)))
     }
@@ -161,8 +173,12 @@ impl PossibleEffects {
             },
             PossibleEffects::Other => matches!(question.thing, HostObject::Other),
             PossibleEffects::Paths(paths) => match question.thing {
-                HostObject::Path(path) => paths.iter().any(|made| path.starts_with(made) || made.starts_with(path)),
-                HostObject::Program(name) => paths.iter().any(|made| made.file_name().is_some_and(|file| file == name)),
+                HostObject::Path(path) => {
+                    paths.iter().any(|made| path.starts_with(made) || made.starts_with(path))
+                }
+                HostObject::Program(name) => {
+                    paths.iter().any(|made| made.file_name().is_some_and(|file| file == name))
+                }
                 HostObject::Unit(name) => paths.iter().any(|made| is_of_unit(made, name)),
                 HostObject::User(_) | HostObject::Group(_) | HostObject::Other => false,
             },
@@ -177,7 +193,10 @@ impl PossibleEffects {
 }
 
 /// Returns the package that most likely provides the queried object. Ties go to the first package.
-pub(crate) fn likeliest_package<'m>(makers: &'m [Maker], question: &Question<'_>) -> Option<&'m Maker> {
+pub(crate) fn likeliest_package<'m>(
+    makers: &'m [Maker],
+    question: &Question<'_>,
+) -> Option<&'m Maker> {
     let mut best: Option<(Likeness, &Maker)> = None;
     for maker in makers {
         if let PossibleEffects::Package(package) = &maker.makes
@@ -190,9 +209,17 @@ pub(crate) fn likeliest_package<'m>(makers: &'m [Maker], question: &Question<'_>
     best.map(|(_, maker)| maker)
 }
 
-/// Returns true if `file` is named like the unit's file or its template, ignoring the extension and the instance.
+/// Returns true if `file` is named like the unit's file or its template, ignoring the extension and
+/// the instance.
 fn is_of_unit(file: &Path, unit: &str) -> bool {
-    let stem = |name: &str| name.split_once('.').map_or(name, |(stem, _)| stem).split('@').next().unwrap_or_default().to_owned();
+    let stem = |name: &str| {
+        name.split_once('.')
+            .map_or(name, |(stem, _)| stem)
+            .split('@')
+            .next()
+            .unwrap_or_default()
+            .to_owned()
+    };
     file.file_name().and_then(|name| name.to_str()).is_some_and(|name| stem(name) == stem(unit))
 }
 
@@ -202,12 +229,20 @@ mod tests {
 
     #[test]
     fn what_makes_certain_paths_makes_nothing_else() {
-        let makes = PossibleEffects::Paths(BTreeSet::from(["/opt/shop/bin/shop".into(), "/etc/systemd/system/shop@.service".into()]));
+        let makes = PossibleEffects::Paths(BTreeSet::from([
+            "/opt/shop/bin/shop".into(),
+            "/etc/systemd/system/shop@.service".into(),
+        ]));
         let may = |thing| makes.may_make(&Question::of(thing));
-        assert!(may(HostObject::Path(Path::new("/opt/shop/bin/shop"))) && may(HostObject::Path(Path::new("/opt/shop"))));
+        assert!(
+            may(HostObject::Path(Path::new("/opt/shop/bin/shop")))
+                && may(HostObject::Path(Path::new("/opt/shop")))
+        );
         assert!(may(HostObject::Program("shop")) && may(HostObject::Unit("shop@1.service")));
         assert!(
-            !may(HostObject::Path(Path::new("/opt/shop/etc"))) && !may(HostObject::Program("sh")) && !may(HostObject::Unit("web.service"))
+            !may(HostObject::Path(Path::new("/opt/shop/etc")))
+                && !may(HostObject::Program("sh"))
+                && !may(HostObject::Unit("web.service"))
         );
         assert!(!may(HostObject::User("shop")) && !may(HostObject::Other));
         assert!(PossibleEffects::Anything.may_make(&Question::of(HostObject::User("shop"))));
@@ -221,7 +256,8 @@ mod tests {
         let shop = HostObject::Path(Path::new("/srv/shop/settings"));
         let may = |homemade, files: &[&str]| {
             let files = OnceLock::from(files.iter().map(PathBuf::from).collect::<BTreeSet<_>>());
-            PossibleEffects::Package(Package { files, ..Package::new("zstd", homemade, None) }).may_make(&Question::of(shop))
+            PossibleEffects::Package(Package { files, ..Package::new("zstd", homemade, None) })
+                .may_make(&Question::of(shop))
         };
         assert!(!may(false, &[]) && may(false, &["/srv/shop/settings"]));
         assert!(may(true, &[]), "whoever made it may have put anything anywhere");

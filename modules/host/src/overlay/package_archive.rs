@@ -9,10 +9,14 @@ use std::path::{Path, PathBuf};
 /// empty directories but are a hundred times faster.
 pub(crate) fn files_of_archive(archive: &Path, whole: bool) -> BTreeSet<PathBuf> {
     let archive = archive.to_string_lossy();
-    let argv =
-        if whole { vec!["dpkg-deb", "--contents", &*archive] } else { vec!["dpkg-deb", "--info", &*archive, "conffiles", "md5sums"] };
+    let argv = if whole {
+        vec!["dpkg-deb", "--contents", &*archive]
+    } else {
+        vec!["dpkg-deb", "--info", &*archive, "conffiles", "md5sums"]
+    };
     let around = Surroundings { environment: &[], deadline: None, children: &Children::default() };
-    let command = Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(argv) };
+    let command =
+        Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(argv) };
     // Without a file list, callers fall back to the package's name.
     let listed = run(&command, &around).map(|output| output.text()).unwrap_or_default();
     if whole { parse_contents(&listed) } else { parse_lists(&listed) }
@@ -23,7 +27,11 @@ pub(crate) fn files_of_archive(archive: &Path, whole: bool) -> BTreeSet<PathBuf>
 fn parse_contents(text: &str) -> BTreeSet<PathBuf> {
     let path = |line: &str| {
         let path = line.split_once(" ./")?.1;
-        let path = path.split_once(" -> ").filter(|_| line.starts_with('l')).map_or(path, |(path, _)| path).trim_end_matches('/');
+        let path = path
+            .split_once(" -> ")
+            .filter(|_| line.starts_with('l'))
+            .map_or(path, |(path, _)| path)
+            .trim_end_matches('/');
         (!path.starts_with("usr")).then(|| Path::new("/").join(path))
     };
     text.lines().filter_map(path).collect()
@@ -36,7 +44,10 @@ fn parse_lists(text: &str) -> BTreeSet<PathBuf> {
         let path = line.split_once("  ").map_or(line, |(_, path)| path).trim_start_matches('/');
         (!path.starts_with("usr/")).then(|| Path::new("/").join(path))
     };
-    text.lines().filter_map(path).flat_map(|path| path.ancestors().map(Path::to_path_buf).collect::<Vec<_>>()).collect()
+    text.lines()
+        .filter_map(path)
+        .flat_map(|path| path.ancestors().map(Path::to_path_buf).collect::<Vec<_>>())
+        .collect()
 }
 
 #[cfg(test)]
@@ -47,14 +58,17 @@ mod tests {
     fn contents_of_archives() {
         let listed = "drwxr-xr-x root/root 0 2026-01-31 12:00 ./\ndrwxr-xr-x root/root 0 2026-01-31 12:00 ./etc/my shop/\n\
                       lrwxrwxrwx root/root 0 2026-01-31 12:00 ./etc/shop -> my shop\n-rwxr-xr-x root/root 9 2026-01-31 12:00 ./usr/bin/shop\n";
-        assert_eq!(parse_contents(listed), BTreeSet::from(["/", "/etc/my shop", "/etc/shop"].map(PathBuf::from)));
+        assert_eq!(
+            parse_contents(listed),
+            BTreeSet::from(["/", "/etc/my shop", "/etc/shop"].map(PathBuf::from))
+        );
     }
 
     #[test]
     fn lists_of_archives() {
-        let listed =
-            "/etc/shop/shop.conf\nd41d8cd98f00b204e9800998ecf8427e  usr/bin/shop\nd41d8cd98f00b204e9800998ecf8427e  lib/udev/x y\n";
-        let expected = ["/", "/etc", "/etc/shop", "/etc/shop/shop.conf", "/lib", "/lib/udev", "/lib/udev/x y"];
+        let listed = "/etc/shop/shop.conf\nd41d8cd98f00b204e9800998ecf8427e  usr/bin/shop\nd41d8cd98f00b204e9800998ecf8427e  lib/udev/x y\n";
+        let expected =
+            ["/", "/etc", "/etc/shop", "/etc/shop/shop.conf", "/lib", "/lib/udev", "/lib/udev/x y"];
         assert_eq!(parse_lists(listed), BTreeSet::from(expected.map(PathBuf::from)));
     }
 }

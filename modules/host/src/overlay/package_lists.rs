@@ -31,7 +31,13 @@ impl FileLists {
             "pacman" => stdout_of(["pacman", "-Flq", "--"], &self.names),
             _ => String::new(),
         };
-        let kept = || self.archives().iter().map(|archive| self.list_archive(archive)).collect::<Vec<_>>().concat();
+        let kept = || {
+            self.archives()
+                .iter()
+                .map(|archive| self.list_archive(archive))
+                .collect::<Vec<_>>()
+                .concat()
+        };
         paths(&if asked.is_empty() { kept() } else { asked })
     }
 
@@ -41,7 +47,10 @@ impl FileLists {
         let Ok(private) = PrivateFolder::new() else { return String::new() };
         let Ok(options) = cache_apart(private.path()) else { return String::new() };
         let words = ["dnf", "-q", "-C"].map(String::from).into_iter().chain(options);
-        stdout_of(words.chain(["repoquery", "--qf", "%{files}\\n", "--"].map(String::from)), &self.names)
+        stdout_of(
+            words.chain(["repoquery", "--qf", "%{files}\\n", "--"].map(String::from)),
+            &self.names,
+        )
     }
 
     /// Returns the archives of these packages in the manager's cache.
@@ -60,7 +69,10 @@ impl FileLists {
                 let is_asked_for = |package: &String| is_archive_of(&name, package);
                 match entry.file_type() {
                     Ok(kind) if kind.is_dir() => pending.push(entry.path()),
-                    _ if name.contains(ending) && !name.ends_with(".sig") && self.names.iter().any(is_asked_for) => {
+                    _ if name.contains(ending)
+                        && !name.ends_with(".sig")
+                        && self.names.iter().any(is_asked_for) =>
+                    {
                         found.push(entry.path())
                     }
                     _ => {}
@@ -85,12 +97,20 @@ impl FileLists {
 /// make dnf use it and write only there.
 pub(crate) fn cache_apart(folder: &Path) -> Result<[String; 2], ModuleError> {
     let cache = folder.join("cache");
-    let link = |entry: std::fs::DirEntry| std::os::unix::fs::symlink(entry.path(), cache.join(entry.file_name()));
-    let lists = |entry: &std::fs::DirEntry| entry.path().extension().is_none_or(|ending| ending != "json");
-    let linked = std::fs::create_dir(&cache)
-        .and_then(|()| std::fs::read_dir(cache_of_dnf()).map_or(Ok(()), |found| found.flatten().filter(lists).try_for_each(link)));
+    let link = |entry: std::fs::DirEntry| {
+        std::os::unix::fs::symlink(entry.path(), cache.join(entry.file_name()))
+    };
+    let lists =
+        |entry: &std::fs::DirEntry| entry.path().extension().is_none_or(|ending| ending != "json");
+    let linked = std::fs::create_dir(&cache).and_then(|()| {
+        std::fs::read_dir(cache_of_dnf())
+            .map_or(Ok(()), |found| found.flatten().filter(lists).try_for_each(link))
+    });
     linked.map_err(|e| ModuleError::failed(format!("cannot prepare {}: {e}", cache.display())))?;
-    Ok([format!("--setopt=cachedir={}", cache.display()), format!("--setopt=logdir={}", folder.display())])
+    Ok([
+        format!("--setopt=cachedir={}", cache.display()),
+        format!("--setopt=logdir={}", folder.display()),
+    ])
 }
 
 /// Returns the cache directory of the installed version of dnf.
@@ -104,24 +124,29 @@ pub(crate) fn is_dnf5() -> bool {
     program.file_name().is_some_and(|name| name == "dnf5")
 }
 
-/// Returns true if the file name `archive` is the package's name, a dash, and a version that begins with a digit.
+/// Returns true if the file name `archive` is the package's name, a dash, and a version that begins
+/// with a digit.
 fn is_archive_of(archive: &str, package: &str) -> bool {
     let version = archive.strip_prefix(package).and_then(|rest| rest.strip_prefix('-'));
     version.is_some_and(|version| version.starts_with(|first: char| first.is_ascii_digit()))
 }
 
-/// Runs the command `words` with the further arguments `about` in the C locale, and returns its stdout; empty if it cannot be run.
+/// Runs the command `words` with the further arguments `about` in the C locale, and returns its
+/// stdout; empty if it cannot be run.
 fn stdout_of(words: impl IntoIterator<Item = impl Into<String>>, about: &[String]) -> String {
     let around = Surroundings { environment: &[], deadline: None, children: &Children::default() };
     let argv = words.into_iter().map(Into::into).chain(about.iter().cloned());
-    let command = Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(argv) };
+    let command =
+        Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(argv) };
     run(&command, &around).map(|output| output.text()).unwrap_or_default()
 }
 
 /// Parses a file listing into the absolute paths outside `/usr`, with all their parent directories.
 fn paths(text: &str) -> BTreeSet<PathBuf> {
-    let is_path = |line: &&str| !line.is_empty() && !line.starts_with(['(', '.']) && !line.contains(": ");
-    let paths = text.lines().filter(is_path).map(|line| Path::new("/").join(line.trim_end_matches('/')));
+    let is_path =
+        |line: &&str| !line.is_empty() && !line.starts_with(['(', '.']) && !line.contains(": ");
+    let paths =
+        text.lines().filter(is_path).map(|line| Path::new("/").join(line.trim_end_matches('/')));
     let outside = paths.filter(|path| !path.starts_with("/usr"));
     outside.flat_map(|path| path.ancestors().map(Path::to_path_buf).collect::<Vec<_>>()).collect()
 }
@@ -132,7 +157,10 @@ mod tests {
 
     #[test]
     fn lists_as_the_managers_print_them() {
-        let all = BTreeSet::from(["/", "/etc", "/etc/store", "/etc/store/a.conf", "/srv", "/srv/wares"].map(PathBuf::from));
+        let all = BTreeSet::from(
+            ["/", "/etc", "/etc/store", "/etc/store/a.conf", "/srv", "/srv/wares"]
+                .map(PathBuf::from),
+        );
         for printed in [
             "/etc/store\n/etc/store/a.conf\n/srv/wares\n/usr/bin/market\n",
             "etc/\netc/store/\netc/store/a.conf\nsrv/\nsrv/wares/\nusr/bin/market\n",

@@ -18,13 +18,26 @@ use std::path::Path;
 const USER_DIRECTORIES: &[&str] = &["/media", "/mnt", "/root", "/run/user", "/tmp", "/var/tmp"];
 
 /// The only top-level directories in which packages or their scripts create anything.
-const TOP_LEVEL_DIRECTORIES: &[&str] =
-    &["bin", "boot", "dev", "etc", "home", "lib", "lib32", "lib64", "libx32", "opt", "proc", "run", "sbin", "srv", "sys", "usr", "var"];
+const TOP_LEVEL_DIRECTORIES: &[&str] = &[
+    "bin", "boot", "dev", "etc", "home", "lib", "lib32", "lib64", "libx32", "opt", "proc", "run",
+    "sbin", "srv", "sys", "usr", "var",
+];
 
 /// Locations in which any package may create anything. Programs and libraries are not named after
 /// their packages, and the other locations belong to the kernel.
-const ANY_PACKAGE_DIRECTORIES: &[&str] =
-    &["/bin", "/boot", "/dev", "/etc/alternatives", "/lib", "/lib32", "/lib64", "/proc", "/sbin", "/sys", "/usr"];
+const ANY_PACKAGE_DIRECTORIES: &[&str] = &[
+    "/bin",
+    "/boot",
+    "/dev",
+    "/etc/alternatives",
+    "/lib",
+    "/lib32",
+    "/lib64",
+    "/proc",
+    "/sbin",
+    "/sys",
+    "/usr",
+];
 
 /// Directories shared by many packages. Only the rest of a path indicates which package a file
 /// belongs to.
@@ -131,9 +144,11 @@ const INTEGRATION_DIRECTORIES: &[&str] = &[
 
 /// Words that are too generic to identify a package or file.
 const COMMON_WORDS: &[&str] = &[
-    "all", "and", "base", "bin", "client", "common", "conf", "config", "core", "daemon", "data", "default", "dev", "doc", "extra",
-    "extras", "for", "full", "info", "lib", "light", "local", "main", "manager", "module", "modules", "perl", "plugin", "plugins",
-    "python", "sbin", "server", "service", "standard", "support", "system", "the", "tool", "tools", "usr", "util", "utils",
+    "all", "and", "base", "bin", "client", "common", "conf", "config", "core", "daemon", "data",
+    "default", "dev", "doc", "extra", "extras", "for", "full", "info", "lib", "light", "local",
+    "main", "manager", "module", "modules", "perl", "plugin", "plugins", "python", "sbin",
+    "server", "service", "standard", "support", "system", "the", "tool", "tools", "usr", "util",
+    "utils",
 ];
 
 /// Maps a word in a package name to other names that the package's files, units and accounts use.
@@ -203,9 +218,10 @@ impl Bringer {
     pub(crate) fn of(thing: HostObject<'_>) -> Bringer {
         match thing {
             HostObject::Path(path) => Bringer::of_path(path),
-            HostObject::Unit(name) | HostObject::Program(name) | HostObject::User(name) | HostObject::Group(name) => {
-                Bringer::named(name.split('.').take(1))
-            }
+            HostObject::Unit(name)
+            | HostObject::Program(name)
+            | HostObject::User(name)
+            | HostObject::Group(name) => Bringer::named(name.split('.').take(1)),
             HostObject::Other => Bringer::Any,
         }
     }
@@ -213,40 +229,67 @@ impl Bringer {
     /// Returns how well a package's name matches the object, or `None` if that package cannot
     /// create it.
     pub(crate) fn likeness(&self, package: &PackageName) -> Option<Likeness> {
-        let Bringer::Named(names) = self else { return (*self == Bringer::Any).then_some(Likeness::Alike) };
+        let Bringer::Named(names) = self else {
+            return (*self == Bringer::Any).then_some(Likeness::Alike);
+        };
         // A single letter is not evidence: `libx1` does not create `conf.x`.
-        if names.iter().any(|name| package.words.contains(name) && (name.len() > 1 || !package.is_library)) {
+        if names
+            .iter()
+            .any(|name| package.words.contains(name) && (name.len() > 1 || !package.is_library))
+        {
             return Some(Likeness::Same);
         }
-        let is_near = || names.iter().any(|name| package.words.iter().any(|word| are_similar(word, name)));
+        let is_near =
+            || names.iter().any(|name| package.words.iter().any(|word| are_similar(word, name)));
         (!package.is_library && is_near()).then_some(Likeness::Alike)
     }
 
     /// Builds a `Bringer::Named` from the distinctive lower-case words of these names.
     fn named<'a>(names: impl Iterator<Item = &'a str>) -> Bringer {
         let all: Vec<String> = names.map(str::to_lowercase).collect();
-        let telling = all.iter().flat_map(|name| words(name)).filter(|word| !COMMON_WORDS.contains(word));
+        let telling =
+            all.iter().flat_map(|name| words(name)).filter(|word| !COMMON_WORDS.contains(word));
         Bringer::Named(telling.map(str::to_owned).collect())
     }
 
     /// Returns which packages may create a path: none, any, or those named like it.
     fn of_path(path: &Path) -> Bringer {
         // Only administrators create drop-ins in a `NAME.service.d` directory.
-        let is_drop_in = || path.starts_with("/etc/systemd") && path.iter().any(|part| part.to_string_lossy().ends_with(".d"));
-        let is_elsewhere = || path.iter().nth(1).is_some_and(|top| !TOP_LEVEL_DIRECTORIES.iter().any(|known| top == *known));
-        if USER_DIRECTORIES.iter().any(|place| path.starts_with(place)) || is_elsewhere() || is_drop_in() {
+        let is_drop_in = || {
+            path.starts_with("/etc/systemd")
+                && path.iter().any(|part| part.to_string_lossy().ends_with(".d"))
+        };
+        let is_elsewhere = || {
+            path.iter()
+                .nth(1)
+                .is_some_and(|top| !TOP_LEVEL_DIRECTORIES.iter().any(|known| top == *known))
+        };
+        if USER_DIRECTORIES.iter().any(|place| path.starts_with(place))
+            || is_elsewhere()
+            || is_drop_in()
+        {
             return Bringer::None;
         }
-        if SHARED_DIRECTORIES.iter().chain(INTEGRATION_DIRECTORIES).any(|folder| Path::new(folder).starts_with(path)) {
+        if SHARED_DIRECTORIES
+            .iter()
+            .chain(INTEGRATION_DIRECTORIES)
+            .any(|folder| Path::new(folder).starts_with(path))
+        {
             return Bringer::Any;
         }
-        let shared = SHARED_DIRECTORIES.iter().filter(|folder| path.starts_with(folder)).max_by_key(|folder| folder.len());
+        let shared = SHARED_DIRECTORIES
+            .iter()
+            .filter(|folder| path.starts_with(folder))
+            .max_by_key(|folder| folder.len());
         let depth = |place: &str| Path::new(place).iter().count();
-        if ANY_PACKAGE_DIRECTORIES.iter().any(|place| path.starts_with(place) && shared.is_none_or(|shared| depth(shared) < depth(place))) {
+        if ANY_PACKAGE_DIRECTORIES.iter().any(|place| {
+            path.starts_with(place) && shared.is_none_or(|shared| depth(shared) < depth(place))
+        }) {
             return Bringer::Any;
         }
         let own = shared.and_then(|shared| path.strip_prefix(shared).ok()).unwrap_or(path);
-        let mut parts: Vec<String> = own.iter().map(|part| part.to_string_lossy().into_owned()).collect();
+        let mut parts: Vec<String> =
+            own.iter().map(|part| part.to_string_lossy().into_owned()).collect();
         if let Some(last) = parts.last_mut() {
             // Placeholder and README files have generic names, so any package may own them.
             if last.starts_with("README") || last == ".placeholder" {
@@ -292,20 +335,33 @@ pub(crate) struct PackageName {
 impl PackageName {
     /// Analyses a package name.
     pub(crate) fn of(name: &str) -> PackageName {
-        let is_code = ["-dev", "-doc", "-dbg", "-dbgsym", "-devel"].iter().any(|ending| name.ends_with(ending))
+        let is_code = ["-dev", "-doc", "-dbg", "-dbgsym", "-devel"]
+            .iter()
+            .any(|ending| name.ends_with(ending))
             || name.starts_with("lib") && name.ends_with("-perl")
-            || ["python3-", "node-", "ruby-", "librust-", "golang-", "r-cran-"].iter().any(|start| name.starts_with(start));
-        PackageName { words: own_words(name), is_library: name.starts_with("lib") && name.ends_with(|c: char| c.is_ascii_digit()), is_code }
+            || ["python3-", "node-", "ruby-", "librust-", "golang-", "r-cran-"]
+                .iter()
+                .any(|start| name.starts_with(start));
+        PackageName {
+            words: own_words(name),
+            is_library: name.starts_with("lib") && name.ends_with(|c: char| c.is_ascii_digit()),
+            is_code,
+        }
     }
 }
 
-/// Returns the words that a package's files, units and users may be named after: those of its name, and their known aliases.
+/// Returns the words that a package's files, units and users may be named after: those of its name,
+/// and their known aliases.
 fn own_words(package: &str) -> Vec<String> {
     let package = package.to_lowercase();
     let all: Vec<&str> = words(package.strip_prefix("lib").unwrap_or(&package)).collect();
-    let telling: Vec<&str> = all.iter().copied().filter(|word| !COMMON_WORDS.contains(word)).collect();
+    let telling: Vec<&str> =
+        all.iter().copied().filter(|word| !COMMON_WORDS.contains(word)).collect();
     let own = if telling.is_empty() { all } else { telling };
-    let others = NAME_ALIASES.iter().filter(|(of, _)| own.contains(of)).flat_map(|(_, names)| names.iter().copied());
+    let others = NAME_ALIASES
+        .iter()
+        .filter(|(of, _)| own.contains(of))
+        .flat_map(|(_, names)| names.iter().copied());
     own.iter().copied().chain(others).map(str::to_owned).collect()
 }
 
@@ -321,7 +377,12 @@ fn are_similar(one: &str, other: &str) -> bool {
     // Require a common substring of over two thirds of the shorter word, so that `backup` does not
     // match `backend`.
     let part = (short.len() * 2 / 3 + 1).max(4);
-    let shares_part = || short.as_bytes().windows(part).any(|part| long.as_bytes().windows(part.len()).any(|other| other == part));
+    let shares_part = || {
+        short
+            .as_bytes()
+            .windows(part)
+            .any(|part| long.as_bytes().windows(part.len()).any(|other| other == part))
+    };
     match short.len() {
         0..=2 => short == long,
         3 => long.starts_with(short) || long.ends_with(short),
@@ -366,9 +427,11 @@ mod tests {
 
     #[test]
     fn words_that_merely_look_alike_are_different() {
-        for (package, path) in
-            [("python3-cffi-backend", "/etc/cron.d/backup"), ("libc-wrapper0", "/opt/app"), ("apache2", "/etc/shop/http.conf")]
-        {
+        for (package, path) in [
+            ("python3-cffi-backend", "/etc/cron.d/backup"),
+            ("libc-wrapper0", "/opt/app"),
+            ("apache2", "/etc/shop/http.conf"),
+        ] {
             assert_eq!(may(package, path), package == "apache2", "{package} {path}");
         }
     }
@@ -384,9 +447,11 @@ mod tests {
         ] {
             assert!(!may(package, path), "{package} {path}");
         }
-        for (package, path) in
-            [("libdav1d6", "/usr/lib/x"), ("python3-apt", "/usr/lib/python3"), ("libstrongswan2", "/etc/strongswan.conf")]
-        {
+        for (package, path) in [
+            ("libdav1d6", "/usr/lib/x"),
+            ("python3-apt", "/usr/lib/python3"),
+            ("libstrongswan2", "/etc/strongswan.conf"),
+        ] {
             assert!(may(package, path), "{package} {path}");
         }
     }
@@ -413,12 +478,28 @@ mod tests {
 
     #[test]
     fn units_users_and_programs_likewise() {
-        let pairs = [("docker.io", "docker"), ("postgresql-15", "postgres"), ("chrony", "_chrony"), ("bind9", "named"), ("nodejs", "node")];
+        let pairs = [
+            ("docker.io", "docker"),
+            ("postgresql-15", "postgres"),
+            ("chrony", "_chrony"),
+            ("bind9", "named"),
+            ("nodejs", "node"),
+        ];
         for (package, name) in pairs {
-            assert!(may_bring(package, HostObject::User(name)) && may_bring(package, HostObject::Program(name)), "{package} {name}");
+            assert!(
+                may_bring(package, HostObject::User(name))
+                    && may_bring(package, HostObject::Program(name)),
+                "{package} {name}"
+            );
         }
-        assert!(may_bring("nginx", HostObject::Unit("nginx.service")) && !may_bring("nginx", HostObject::Unit("shop.service")));
-        assert!(!may_bring("postgresql-15", HostObject::User("shop")) && !may_bring("postgresql-15", HostObject::Group("deploy")));
+        assert!(
+            may_bring("nginx", HostObject::Unit("nginx.service"))
+                && !may_bring("nginx", HostObject::Unit("shop.service"))
+        );
+        assert!(
+            !may_bring("postgresql-15", HostObject::User("shop"))
+                && !may_bring("postgresql-15", HostObject::Group("deploy"))
+        );
     }
 
     /// The paths that Debian 12 packages install in `/etc` and `/var`. Each line has a package name

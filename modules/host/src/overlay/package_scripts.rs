@@ -22,9 +22,12 @@ const REWRITTEN_FILES: [(&[&str], &[&str]); 6] = [
 ];
 
 impl Overlay {
-    /// Marks the content of the files that installing a package rewrites as unknown. `what` names the package in messages.
+    /// Marks the content of the files that installing a package rewrites as unknown. `what` names
+    /// the package in messages.
     pub(crate) fn leave_rewritten_files_open(&mut self, package: &str, what: &str) {
-        let rules = REWRITTEN_FILES.iter().filter(|(prefixes, _)| prefixes.iter().any(|prefix| package.starts_with(prefix)));
+        let rules = REWRITTEN_FILES
+            .iter()
+            .filter(|(prefixes, _)| prefixes.iter().any(|prefix| package.starts_with(prefix)));
         for path in rules.flat_map(|(_, paths)| *paths).map(Path::new) {
             if self.nodes.get(path).map_or_else(|| path.exists(), Option::is_some) {
                 self.open.insert(path.to_owned(), what.to_owned());

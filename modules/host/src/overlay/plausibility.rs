@@ -35,22 +35,32 @@ const INSTALLERS: [&str; 20] = [
 ];
 
 /// Words that are too generic to link a command line to a path.
-const COMMON_WORDS: [&str; 14] =
-    ["bash", "bin", "conf", "config", "etc", "home", "lib", "local", "opt", "sbin", "share", "srv", "usr", "var"];
+const COMMON_WORDS: [&str; 14] = [
+    "bash", "bin", "conf", "config", "etc", "home", "lib", "local", "opt", "sbin", "share", "srv",
+    "usr", "var",
+];
 
 /// Splits text into the lowercase words that may identify a piece of software.
 fn keywords(text: &str) -> impl Iterator<Item = String> {
-    let all = text.split(|c: char| !c.is_alphabetic()).filter(|word| word.len() >= 3).map(str::to_lowercase);
+    let all = text
+        .split(|c: char| !c.is_alphabetic())
+        .filter(|word| word.len() >= 3)
+        .map(str::to_lowercase);
     all.filter(|word| !COMMON_WORDS.contains(&word.as_str()))
 }
 
 /// Returns true if a command line, which includes its working directory, plausibly creates a path.
 fn is_related(command: &str, path: &Path) -> bool {
-    let is_script = |word: &str| word.starts_with("./") || [".sh", ".py", ".pl", ".run"].iter().any(|suffix| word.ends_with(suffix));
+    let is_script = |word: &str| {
+        word.starts_with("./")
+            || [".sh", ".py", ".pl", ".run"].iter().any(|suffix| word.ends_with(suffix))
+    };
     let is_installer = |word: &str| INSTALLERS.contains(&word.rsplit('/').next().unwrap_or(word));
     let of_path: Vec<String> = keywords(&path.to_string_lossy()).collect();
     words(command).any(|word| is_script(word) || is_installer(word))
-        || keywords(command).any(|word| of_path.iter().any(|part| part.starts_with(&word) || word.starts_with(part)))
+        || keywords(command).any(|word| {
+            of_path.iter().any(|part| part.starts_with(&word) || word.starts_with(part))
+        })
 }
 
 impl Maker {
@@ -71,13 +81,18 @@ impl Overlay {
     /// Like `plausible_maker_of`, but skips the first `before` actions.
     pub(crate) fn plausible_maker_since(&self, before: usize, path: &Path) -> Option<&str> {
         let question = Question::of(HostObject::Path(path));
-        let first = self.makers.get(before..)?.iter().find(|maker| maker.plausibly_makes(path, &question))?;
+        let first = self
+            .makers
+            .get(before..)?
+            .iter()
+            .find(|maker| maker.plausibly_makes(path, &question))?;
         // An action with known effects is the better explanation.
         let best = self.maker_since(before, HostObject::Path(path));
         best.filter(|best| !self.programs().any(|program| program == *best)).or(Some(&first.what))
     }
 
-    /// Returns the description of an earlier planned action that plausibly adds entries to a directory, at any depth.
+    /// Returns the description of an earlier planned action that plausibly adds entries to a
+    /// directory, at any depth.
     pub(crate) fn maker_of_entries(&self, directory: &Path) -> Option<&str> {
         let entry = directory.join("*");
         let is_inside = |path: &Path| path != directory && path.starts_with(directory);
@@ -86,21 +101,41 @@ impl Overlay {
             PossibleEffects::Within(path) => is_inside(path),
             _ => false,
         };
-        let may_appear = self.open.iter().find(|(path, _)| is_inside(path) && !self.nodes.contains_key(*path) && !path.exists());
-        let named = || self.makers[self.makers_before(&entry)..].iter().find(creates_inside).map(|maker| maker.what.as_str());
+        let may_appear = self
+            .open
+            .iter()
+            .find(|(path, _)| is_inside(path) && !self.nodes.contains_key(*path) && !path.exists());
+        let named = || {
+            self.makers[self.makers_before(&entry)..]
+                .iter()
+                .find(creates_inside)
+                .map(|maker| maker.what.as_str())
+        };
         // An earlier action may have populated a directory that is only presumed to be new.
-        let since = if directory.ancestors().any(|above| self.presumed.contains(above)) { 0 } else { self.makers_before(&entry) };
-        may_appear.map(|(_, what)| what.as_str()).or_else(named).or_else(|| self.plausible_maker_since(since, &entry))
+        let since = if directory.ancestors().any(|above| self.presumed.contains(above)) {
+            0
+        } else {
+            self.makers_before(&entry)
+        };
+        may_appear
+            .map(|(_, what)| what.as_str())
+            .or_else(named)
+            .or_else(|| self.plausible_maker_since(since, &entry))
     }
 
-    /// Returns true if an earlier planned command, whose effects are unknown, runs the same program as `line`.
+    /// Returns true if an earlier planned command, whose effects are unknown, runs the same program
+    /// as `line`.
     pub(crate) fn ran_same_program(&self, line: &str) -> bool {
         fn program(line: &str) -> Option<&str> {
             words(line)
                 .map(|word| word.rsplit('/').next().unwrap_or(word))
                 .find(|word| !["sh", "bash", "sudo", "set", "pipefail"].contains(word))
         }
-        let unknown_effects = self.makers.iter().filter(|maker| matches!(maker.makes, PossibleEffects::Anything | PossibleEffects::Other));
-        unknown_effects.filter_map(|maker| maker.command.as_deref()).any(|earlier| program(earlier) == program(line))
+        let unknown_effects = self.makers.iter().filter(|maker| {
+            matches!(maker.makes, PossibleEffects::Anything | PossibleEffects::Other)
+        });
+        unknown_effects
+            .filter_map(|maker| maker.command.as_deref())
+            .any(|earlier| program(earlier) == program(line))
     }
 }

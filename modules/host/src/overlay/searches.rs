@@ -50,8 +50,12 @@ impl Host {
             return search(self);
         }
         let extent = self.overlay.extent();
-        self.overlay.searches.retain(|known| known.extent == extent && known.since.elapsed() < TRUE_FOR);
-        if let Some(known) = self.overlay.searches.iter().find(|known| known.question == question).cloned() {
+        self.overlay
+            .searches
+            .retain(|known| known.extent == extent && known.since.elapsed() < TRUE_FOR);
+        if let Some(known) =
+            self.overlay.searches.iter().find(|known| known.question == question).cloned()
+        {
             known.warnings.into_iter().for_each(|warning| self.warn(warning));
             return Ok(known.outcome);
         }
@@ -60,7 +64,13 @@ impl Host {
             self.overlay.searches.remove(0);
         }
         let warnings = self.warnings.clone();
-        self.overlay.searches.push(Search { question, extent, since: Instant::now(), outcome: outcome.clone(), warnings });
+        self.overlay.searches.push(Search {
+            question,
+            extent,
+            since: Instant::now(),
+            outcome: outcome.clone(),
+            warnings,
+        });
         Ok(outcome)
     }
 }

@@ -21,30 +21,44 @@ fn matches(pattern: &str, name: &str) -> bool {
 }
 
 impl Overlay {
-    /// Marks the state of the system units that match `pattern` as unknown. `what` names the task that may change them.
+    /// Marks the state of the system units that match `pattern` as unknown. `what` names the task
+    /// that may change them.
     pub fn leave_units_open(&mut self, pattern: &str, what: &str) {
         self.states.retain(|(kind, name), _| kind != UNIT || !matches(pattern, name));
         self.set_state(UNCERTAIN_UNITS, pattern, Value::str(what));
     }
 
-    /// Marks a unit as unknown after a change that may or may not be made. A restart or reload leaves the unit as it was.
+    /// Marks a unit as unknown after a change that may or may not be made. A restart or reload
+    /// leaves the unit as it was.
     pub(super) fn may_change_unit(&mut self, change: &Change, what: &str) {
-        if !change.fields.iter().all(|field| matches!(field.after.as_str(), Some("restarted" | "reloaded"))) {
+        if !change
+            .fields
+            .iter()
+            .all(|field| matches!(field.after.as_str(), Some("restarted" | "reloaded")))
+        {
             self.leave_units_open(&change.name, what);
         }
     }
 
     /// Marks the units that a command line names as unknown, if it stops or disables any.
     pub(crate) fn may_stop_units(&mut self, line: &str, what: &str) {
-        let arguments = words(line).skip_while(|word| !matches!(program_name(word), "service" | "systemctl")).skip(1);
-        let (verbs, names): (Vec<&str>, Vec<&str>) = arguments.partition(|word| matches!(*word, "disable" | "kill" | "mask" | "stop"));
+        let arguments = words(line)
+            .skip_while(|word| !matches!(program_name(word), "service" | "systemctl"))
+            .skip(1);
+        let (verbs, names): (Vec<&str>, Vec<&str>) =
+            arguments.partition(|word| matches!(*word, "disable" | "kill" | "mask" | "stop"));
         if !verbs.is_empty() {
-            names.into_iter().filter(|name| !name.starts_with('-')).for_each(|name| self.leave_units_open(name, what));
+            names
+                .into_iter()
+                .filter(|name| !name.starts_with('-'))
+                .for_each(|name| self.leave_units_open(name, what));
         }
     }
 
     /// Returns the description of an earlier task that may have changed a system unit.
     pub(crate) fn possible_change_of_unit(&self, name: &str) -> Option<String> {
-        self.states_of(UNCERTAIN_UNITS).find(|(pattern, _)| matches(pattern, name)).map(|(_, what)| what.to_string())
+        self.states_of(UNCERTAIN_UNITS)
+            .find(|(pattern, _)| matches(pattern, name))
+            .map(|(_, what)| what.to_string())
     }
 }

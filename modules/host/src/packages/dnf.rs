@@ -44,12 +44,20 @@ pub(super) struct Row {
 
 /// Options that dnf 5 accepts only after the subcommand (dnf5-changes-from-dnf4(7)). Other versions
 /// accept them there too.
-const SUBCOMMAND_OPTIONS: [&str; 7] =
-    ["--allowerasing", "--best", "--nobest", "--downloadonly", "--downloaddir=", "--bugfix", "--security"];
+const SUBCOMMAND_OPTIONS: [&str; 7] = [
+    "--allowerasing",
+    "--best",
+    "--nobest",
+    "--downloadonly",
+    "--downloaddir=",
+    "--bugfix",
+    "--security",
+];
 
 /// The architectures whose packages can be installed alongside a 64-bit host's packages of the same
 /// name.
-const FOREIGN_ARCHITECTURES: &[&str] = if cfg!(target_arch = "x86_64") { &["i686", "i586", "i386"] } else { &[] };
+const FOREIGN_ARCHITECTURES: &[&str] =
+    if cfg!(target_arch = "x86_64") { &["i686", "i586", "i386"] } else { &[] };
 
 /// Returns true if an architecture is not the host's native one.
 pub(super) fn is_foreign(architecture: &str) -> bool {
@@ -69,7 +77,8 @@ fn lacks_lists() -> bool {
 }
 
 impl Packages<'_> {
-    /// Installs, upgrades or removes packages, groups and package files with dnf or yum. Returns the lines of the module's `results`.
+    /// Installs, upgrades or removes packages, groups and package files with dnf or yum. Returns
+    /// the lines of the module's `results`.
     pub fn converge_dnf(
         &mut self,
         manager: Manager,
@@ -92,16 +101,26 @@ impl Packages<'_> {
                 // name.
                 let done = self.transact(manager, "remove", names, options)?;
                 if done.is_empty() {
-                    said.extend(missing.iter().filter(|name| !name.starts_with('@')).map(|name| format!("No match for argument: {name}")));
+                    said.extend(
+                        missing
+                            .iter()
+                            .filter(|name| !name.starts_with('@'))
+                            .map(|name| format!("No match for argument: {name}")),
+                    );
                 }
                 said.extend(done);
             }
             Wanted::Latest if options.only_upgrade => {
-                said.extend(missing.iter().map(|name| format!("Packages providing {name} not installed due to update_only specified")));
+                said.extend(missing.iter().map(|name| {
+                    format!("Packages providing {name} not installed due to update_only specified")
+                }));
             }
             Wanted::Present | Wanted::Latest => {
                 said.extend(
-                    missing.iter().filter(|name| name.starts_with('/') && name.ends_with(".rpm")).map(|file| format!("Installed {file}")),
+                    missing
+                        .iter()
+                        .filter(|name| name.starts_with('/') && name.ends_with(".rpm"))
+                        .map(|file| format!("Installed {file}")),
                 );
                 said.extend(self.transact(manager, "install", &missing, options)?);
             }
@@ -113,12 +132,26 @@ impl Packages<'_> {
     }
 
     /// Upgrades installed packages; `*` means all.
-    pub fn upgrade_dnf(&mut self, manager: Manager, names: &[String], options: &DnfOptions) -> Result<Vec<String>, ModuleError> {
-        self.transact(manager, if options.minimal.is_empty() { "upgrade" } else { "upgrade-minimal" }, names, options)
+    pub fn upgrade_dnf(
+        &mut self,
+        manager: Manager,
+        names: &[String],
+        options: &DnfOptions,
+    ) -> Result<Vec<String>, ModuleError> {
+        self.transact(
+            manager,
+            if options.minimal.is_empty() { "upgrade" } else { "upgrade-minimal" },
+            names,
+            options,
+        )
     }
 
     /// Removes packages that are no longer needed.
-    pub fn autoremove_dnf(&mut self, manager: Manager, options: &DnfOptions) -> Result<Vec<String>, ModuleError> {
+    pub fn autoremove_dnf(
+        &mut self,
+        manager: Manager,
+        options: &DnfOptions,
+    ) -> Result<Vec<String>, ModuleError> {
         self.transact(manager, "autoremove", &[], options)
     }
 
@@ -127,7 +160,10 @@ impl Packages<'_> {
     /// that dnf resolves them.
     pub(super) fn has(&mut self, name: &str, options: &DnfOptions) -> Result<bool, ModuleError> {
         // In rpm, a bare name matches a package of any architecture.
-        if FOREIGN_ARCHITECTURES.iter().any(|architecture| self.planned(&label(name, architecture)).flatten().is_some()) {
+        if FOREIGN_ARCHITECTURES
+            .iter()
+            .any(|architecture| self.planned(&label(name, architecture)).flatten().is_some())
+        {
             return Ok(true);
         }
         if let Some(planned) = self.planned(name) {
@@ -142,15 +178,26 @@ impl Packages<'_> {
     }
 
     /// Runs a read-only `rpm` query with these arguments, in the install root of `options`.
-    pub(super) fn rpm(&mut self, words: &[&str], options: &DnfOptions) -> Result<Output, ModuleError> {
+    pub(super) fn rpm(
+        &mut self,
+        words: &[&str],
+        options: &DnfOptions,
+    ) -> Result<Output, ModuleError> {
         let root = options.root.iter().flat_map(|root| ["--root", root]);
-        let argv: Vec<&str> = ["rpm"].into_iter().chain(root).chain(words.iter().copied()).collect();
+        let argv: Vec<&str> =
+            ["rpm"].into_iter().chain(root).chain(words.iter().copied()).collect();
         self.host.query(&Command { environment: untranslated_locale(), ..Command::new(argv) })
     }
 
     /// Previews the dnf command `verb`, records its steps as changes, and runs it unless this is a
     /// plan. Returns the lines of the module's `results`.
-    fn transact(&mut self, manager: Manager, verb: &str, names: &[String], options: &DnfOptions) -> Result<Vec<String>, ModuleError> {
+    fn transact(
+        &mut self,
+        manager: Manager,
+        verb: &str,
+        names: &[String],
+        options: &DnfOptions,
+    ) -> Result<Vec<String>, ModuleError> {
         let mut names = names.to_vec();
         if names.is_empty() && verb != "autoremove" {
             return Ok(Vec::new());
@@ -159,15 +206,26 @@ impl Packages<'_> {
             self.record(
                 &names
                     .iter()
-                    .map(|name| Step { name: name.clone(), before: None, after: None, unknown: true, ..Step::default() })
+                    .map(|name| Step {
+                        name: name.clone(),
+                        before: None,
+                        after: None,
+                        unknown: true,
+                        ..Step::default()
+                    })
                     .collect::<Vec<_>>(),
             );
             return Ok(Vec::new());
         };
         if rows.iter().any(|row| row.older) && !options.allow_downgrade {
-            let older: Vec<&str> = rows.iter().filter(|row| row.older).map(|row| row.name.as_str()).collect();
+            let older: Vec<&str> =
+                rows.iter().filter(|row| row.older).map(|row| row.name.as_str()).collect();
             names.retain(|name| !older.iter().any(|older| refers_to(name, older)));
-            rows = if names.is_empty() { Vec::new() } else { self.foresee(manager, verb, &names, options)?.unwrap_or_default() };
+            rows = if names.is_empty() {
+                Vec::new()
+            } else {
+                self.foresee(manager, verb, &names, options)?.unwrap_or_default()
+            };
         }
         let planned: Vec<Row> = rows.into_iter().filter(|row| !self.already_planned(row)).collect();
         if planned.is_empty() {
@@ -187,7 +245,9 @@ impl Packages<'_> {
         let steps: Vec<Step> = planned.iter().map(step).collect();
         self.require_reviewed(&steps)?;
         self.record_asked(&steps, &names);
-        if let Some(output) = self.host.perform(&command(manager, verb, &names, options, &["-y"]).whole())? {
+        if let Some(output) =
+            self.host.perform(&command(manager, verb, &names, options, &["-y"]).whole())?
+        {
             let now = self.versions(&planned, options)?;
             if !output.success() {
                 // Nothing changed: dnf checks signatures and files before it starts.
@@ -196,16 +256,22 @@ impl Packages<'_> {
                 }
                 return Err(dnf_error(manager, &output, &names));
             }
-            let left = planned.iter().filter(|row| now.contains_key(&row.label()) == (row.action == Action::Delete));
+            let left = planned
+                .iter()
+                .filter(|row| now.contains_key(&row.label()) == (row.action == Action::Delete));
             let left: Vec<String> = left.map(Row::label).collect();
             if !left.is_empty() {
-                return Err(did_not_converge(&left, if verb == "install" { Wanted::Present } else { Wanted::Absent }));
+                return Err(did_not_converge(
+                    &left,
+                    if verb == "install" { Wanted::Present } else { Wanted::Absent },
+                ));
             }
         }
         Ok(told(&planned, &before))
     }
 
-    /// Dry-runs a dnf transaction and returns the packages that it would touch; `None` in a plan that cannot know them yet.
+    /// Dry-runs a dnf transaction and returns the packages that it would touch; `None` in a plan
+    /// that cannot know them yet.
     pub(super) fn foresee(
         &mut self,
         manager: Manager,
@@ -218,7 +284,9 @@ impl Packages<'_> {
         {
             return Ok(Some(rows));
         }
-        let output = self.ask(manager, |more| command(manager, verb, names, options, &[&["--assumeno"], more].concat()))?;
+        let output = self.ask(manager, |more| {
+            command(manager, verb, names, options, &[&["--assumeno"], more].concat())
+        })?;
         let rows = parse_table(&output.text());
         let said = output.text() + &output.errors();
         // With `--assumeno`, dnf exits with an error if there is anything to do.
@@ -226,15 +294,21 @@ impl Packages<'_> {
             return Ok(Some(rows));
         }
         let lists_to_come = manager == Manager::Dnf && lacks_lists();
-        if !self.host.is_live() && (lacks_fresh_cache(&said) || lists_to_come || !self.host.overlay().is_pristine()) {
+        if !self.host.is_live()
+            && (lacks_fresh_cache(&said) || lists_to_come || !self.host.overlay().is_pristine())
+        {
             return Ok(None);
         }
         Err(dnf_error(manager, &output, names))
     }
 
-    /// Runs a read-only dnf or yum command, which `command` builds from extra options. A plan uses cached package lists only, and keeps
-    /// dnf's logs off the host.
-    fn ask(&mut self, manager: Manager, command: impl Fn(&[&str]) -> Command) -> Result<Output, ModuleError> {
+    /// Runs a read-only dnf or yum command, which `command` builds from extra options. A plan uses
+    /// cached package lists only, and keeps dnf's logs off the host.
+    fn ask(
+        &mut self,
+        manager: Manager,
+        command: impl Fn(&[&str]) -> Command,
+    ) -> Result<Output, ModuleError> {
         if self.host.is_live() {
             return self.host.query(&command(&[]));
         }
@@ -242,7 +316,10 @@ impl Packages<'_> {
             return self.host.query(&command(&["-C"]));
         }
         if let Some(fetched) = self.lists_of_dnf()? {
-            let (cache, logs) = (format!("--setopt=cachedir={}", fetched.display()), format!("--setopt=logdir={}", fetched.display()));
+            let (cache, logs) = (
+                format!("--setopt=cachedir={}", fetched.display()),
+                format!("--setopt=logdir={}", fetched.display()),
+            );
             return self.host.query(&command(&["-C", &cache, &logs]));
         }
         let private = PrivateFolder::new()?;
@@ -256,20 +333,28 @@ impl Packages<'_> {
     }
 
     /// Returns the installed version of each package in a transaction, by label.
-    pub(super) fn versions(&mut self, rows: &[Row], options: &DnfOptions) -> Result<HashMap<String, String>, ModuleError> {
+    pub(super) fn versions(
+        &mut self,
+        rows: &[Row],
+        options: &DnfOptions,
+    ) -> Result<HashMap<String, String>, ModuleError> {
         let format = "%{NAME} %{ARCH} %|EPOCH?{%{EPOCH}:}:{}|%{VERSION}-%{RELEASE}\\n";
-        let words = ["-q", "--qf", format, "--"].into_iter().chain(rows.iter().map(|row| row.name.as_str()));
+        let words = ["-q", "--qf", format, "--"]
+            .into_iter()
+            .chain(rows.iter().map(|row| row.name.as_str()));
         let text = self.rpm(&words.collect::<Vec<_>>(), options)?.text();
         let pair = |line: &str| {
             // The line for a package that is not installed has more than three words.
-            let [name, architecture, version] = line.split(' ').collect::<Vec<_>>()[..] else { return None };
+            let [name, architecture, version] = line.split(' ').collect::<Vec<_>>()[..] else {
+                return None;
+            };
             Some((label(name, architecture), version.to_owned()))
         };
         Ok(text.lines().filter_map(pair).collect())
     }
 
-    /// Downloads the packages of a transaction into `folder` (dnf's cache if empty) without installing them. Returns a `Downloaded: …` line
-    /// for each that was not in `folder` yet.
+    /// Downloads the packages of a transaction into `folder` (dnf's cache if empty) without
+    /// installing them. Returns a `Downloaded: …` line for each that was not in `folder` yet.
     fn fetch(
         &mut self,
         manager: Manager,
@@ -283,16 +368,21 @@ impl Packages<'_> {
             let version = row.version.rsplit(':').next().unwrap_or_default();
             format!("{}-{version}.{}.rpm", row.name, row.arch)
         };
-        let wanted: Vec<&Row> = rows.iter().filter(|row| folder.is_empty() || !Path::new(folder).join(file(row)).exists()).collect();
+        let wanted: Vec<&Row> = rows
+            .iter()
+            .filter(|row| folder.is_empty() || !Path::new(folder).join(file(row)).exists())
+            .collect();
         if wanted.is_empty() {
             return Ok(Vec::new());
         }
         for row in &wanted {
             self.host.record(Change::new(Action::Create, "package file", file(row)));
         }
-        let option = if manager == Manager::Dnf && is_dnf5() { "--setopt=destdir" } else { "--downloaddir" };
+        let option =
+            if manager == Manager::Dnf && is_dnf5() { "--setopt=destdir" } else { "--downloaddir" };
         let folder = (!folder.is_empty()).then(|| format!("{option}={folder}"));
-        let more: Vec<&str> = ["-y", "--downloadonly"].into_iter().chain(folder.as_deref()).collect();
+        let more: Vec<&str> =
+            ["-y", "--downloadonly"].into_iter().chain(folder.as_deref()).collect();
         match self.host.perform(&command(manager, verb, names, options, &more))? {
             Some(output) if !output.success() => Err(dnf_error(manager, &output, names)),
             _ => Ok(wanted.iter().map(|row| format!("Downloaded: {}", row.full())).collect()),
@@ -301,44 +391,85 @@ impl Packages<'_> {
 
     /// Lists the packages or repositories for the `dnf` module's `list` argument, in the format of
     /// its results.
-    pub fn list_dnf(&mut self, manager: Manager, what: &str, options: &DnfOptions) -> Result<Vec<Value>, ModuleError> {
+    pub fn list_dnf(
+        &mut self,
+        manager: Manager,
+        what: &str,
+        options: &DnfOptions,
+    ) -> Result<Vec<Value>, ModuleError> {
         const FIELDS: [&str; 6] = ["name", "epoch", "version", "release", "arch", "repoid"];
-        let look = |words: &[&str]| words.iter().map(|word| (*word).to_string()).collect::<Vec<_>>();
+        let look =
+            |words: &[&str]| words.iter().map(|word| (*word).to_string()).collect::<Vec<_>>();
         if what == "repos" {
             let words = look(&["--enabled"]);
-            let text = self.ask(manager, |more| command(manager, "repolist", &words, options, &[&["-q"], more].concat()))?.text();
-            let names = text.lines().filter(|line| !line.starts_with("repo id")).filter_map(|line| line.split_whitespace().next());
-            return Ok(names.map(|name| Value::map([("repoid", Value::str(name)), ("state", Value::str("enabled"))])).collect());
+            let text = self
+                .ask(manager, |more| {
+                    command(manager, "repolist", &words, options, &[&["-q"], more].concat())
+                })?
+                .text();
+            let names = text
+                .lines()
+                .filter(|line| !line.starts_with("repo id"))
+                .filter_map(|line| line.split_whitespace().next());
+            return Ok(names
+                .map(|name| {
+                    Value::map([("repoid", Value::str(name)), ("state", Value::str("enabled"))])
+                })
+                .collect());
         }
         let mut lines: Vec<String> = Vec::new();
         if !matches!(what, "available" | "updates" | "upgrades") {
             let format = "%{NAME}|%{EPOCHNUM}|%{VERSION}|%{RELEASE}|%{ARCH}|@System\\n";
-            let words: Vec<&str> = ["-qa", "--qf", format].into_iter().chain((what != "installed").then_some(what)).collect();
+            let words: Vec<&str> = ["-qa", "--qf", format]
+                .into_iter()
+                .chain((what != "installed").then_some(what))
+                .collect();
             let text = self.rpm(&words, options)?.text();
-            let mut found: Vec<String> = text.lines().filter(|line| !line.starts_with("gpg-pubkey|")).map(str::to_owned).collect();
+            let mut found: Vec<String> = text
+                .lines()
+                .filter(|line| !line.starts_with("gpg-pubkey|"))
+                .map(str::to_owned)
+                .collect();
             found.sort();
             lines.append(&mut found);
         }
         if what != "installed" {
-            let format = format!("--qf={}\\n", FIELDS.map(|field| format!("%{{{field}}}")).join("|"));
+            let format =
+                format!("--qf={}\\n", FIELDS.map(|field| format!("%{{{field}}}")).join("|"));
             let words = match what {
                 "available" => look(&[&format, "--available"]),
                 "updates" | "upgrades" => look(&[&format, "--upgrades"]),
                 name => look(&[&format, "--available", "--", name]),
             };
-            let output = self.ask(manager, |more| command(manager, "repoquery", &words, options, &[&["-q"], more].concat()))?;
+            let output = self.ask(manager, |more| {
+                command(manager, "repoquery", &words, options, &[&["-q"], more].concat())
+            })?;
             if !self.host.is_live() && lacks_fresh_cache(&output.errors()) {
-                return Err(ModuleError::Unknown("what the repositories hold, whose lists were never fetched".into()));
+                return Err(ModuleError::Unknown(
+                    "what the repositories hold, whose lists were never fetched".into(),
+                ));
             }
-            lines.extend(output.require(&format!("{} cannot list packages", manager.name()))?.text().lines().map(str::to_owned));
+            lines.extend(
+                output
+                    .require(&format!("{} cannot list packages", manager.name()))?
+                    .text()
+                    .lines()
+                    .map(str::to_owned),
+            );
         }
         let package = |line: &String| {
             let values: Vec<&str> = line.split('|').collect();
             let [name, epoch, version, release, arch, repository] = values[..] else { return None };
             let full = Value::from(format!("{epoch}:{name}-{version}-{release}.{arch}"));
             let state = if repository == "@System" { "installed" } else { "available" };
-            let fields = ["name", "epoch", "version", "release", "arch", "repo"].into_iter().zip(values.iter().copied().map(Value::str));
-            Some(Value::map(fields.chain([("envra", full.clone()), ("nevra", full), ("yumstate", Value::str(state))])))
+            let fields = ["name", "epoch", "version", "release", "arch", "repo"]
+                .into_iter()
+                .zip(values.iter().copied().map(Value::str));
+            Some(Value::map(fields.chain([
+                ("envra", full.clone()),
+                ("nevra", full),
+                ("yumstate", Value::str(state)),
+            ])))
         };
         Ok(lines.iter().filter_map(package).collect())
     }
@@ -367,16 +498,28 @@ fn untranslated_locale() -> Vec<(String, String)> {
     vec![("LC_ALL".into(), "C.UTF-8".into())]
 }
 
-/// Builds the dnf or yum command for `verb` and `names`, with the task's options and the extra options `more`.
-pub(super) fn command(manager: Manager, verb: &str, names: &[String], options: &DnfOptions, more: &[&str]) -> Command {
+/// Builds the dnf or yum command for `verb` and `names`, with the task's options and the extra
+/// options `more`.
+pub(super) fn command(
+    manager: Manager,
+    verb: &str,
+    names: &[String],
+    options: &DnfOptions,
+    more: &[&str],
+) -> Command {
     let root = options.root.iter().map(|root| format!("--installroot={root}"));
-    let argv = [manager.name().to_owned()].into_iter().chain(more.iter().map(|word| (*word).to_owned()));
+    let argv =
+        [manager.name().to_owned()].into_iter().chain(more.iter().map(|word| (*word).to_owned()));
     let minimal = options.minimal.iter().filter(|_| verb == "upgrade-minimal").cloned();
     let all = argv.chain(root).chain(options.flags.iter().cloned()).chain(minimal);
-    let (own, argv): (Vec<String>, Vec<String>) = all.partition(|word| SUBCOMMAND_OPTIONS.iter().any(|option| word.starts_with(option)));
+    let (own, argv): (Vec<String>, Vec<String>) =
+        all.partition(|word| SUBCOMMAND_OPTIONS.iter().any(|option| word.starts_with(option)));
     // Without a name, `upgrade` applies to all packages.
     let names = names.iter().filter(|name| !(verb.starts_with("upgrade") && *name == "*")).cloned();
-    Command { environment: untranslated_locale(), ..Command::new(argv.into_iter().chain([verb.to_owned()]).chain(own).chain(names)) }
+    Command {
+        environment: untranslated_locale(),
+        ..Command::new(argv.into_iter().chain([verb.to_owned()]).chain(own).chain(names))
+    }
 }
 
 /// Returns true if the output of a cache-only dnf or yum run shows that the package lists are
@@ -384,7 +527,8 @@ pub(super) fn command(manager: Manager, verb: &str, names: &[String], options: &
 fn lacks_fresh_cache(said: &str) -> bool {
     // `Last metadata expiration check: 2 days, 0:00:01 ago on …`: a normal run would refresh the
     // lists.
-    let old = |line: &str| line.starts_with("Last metadata expiration check") && line.contains(" day");
+    let old =
+        |line: &str| line.starts_with("Last metadata expiration check") && line.contains(" day");
     // The second message is yum's.
     said.contains("no cache for") || said.contains("no local cache of") || said.lines().any(old)
 }
@@ -392,13 +536,19 @@ fn lacks_fresh_cache(said: &str) -> bool {
 /// Returns true if a name, a versioned name or a package file's path refers to this package.
 fn refers_to(asked: &str, package: &str) -> bool {
     let asked = asked.rsplit('/').next().unwrap_or(asked);
-    asked.strip_prefix(package).is_some_and(|rest| rest.is_empty() || rest.starts_with(['-', ' ', '.', '=', '<']))
+    asked
+        .strip_prefix(package)
+        .is_some_and(|rest| rest.is_empty() || rest.starts_with(['-', ' ', '.', '=', '<']))
 }
 
-/// Returns the `Installed: …` and `Removed: …` lines of the module's `results` for a transaction; `before` has the previous versions.
+/// Returns the `Installed: …` and `Removed: …` lines of the module's `results` for a transaction;
+/// `before` has the previous versions.
 fn told(rows: &[Row], before: &HashMap<String, String>) -> Vec<String> {
-    let mut installed: Vec<String> =
-        rows.iter().filter(|row| row.action != Action::Delete).map(|row| format!("Installed: {}", row.full())).collect();
+    let mut installed: Vec<String> = rows
+        .iter()
+        .filter(|row| row.action != Action::Delete)
+        .map(|row| format!("Installed: {}", row.full()))
+        .collect();
     let removed = |row: &Row| {
         let version = before.get(&row.label())?;
         Some(format!("Removed: {}-{version}.{}", row.name, row.arch))
@@ -440,34 +590,54 @@ fn parse_table(text: &str) -> Vec<Row> {
         }
         started.extend(words);
         if let [name, arch, version, ..] = started[..] {
-            rows.push(Row { action, older, name: name.into(), arch: arch.into(), version: version.into() });
+            rows.push(Row {
+                action,
+                older,
+                name: name.into(),
+                arch: arch.into(),
+                version: version.into(),
+            });
             started.clear();
         }
     }
     rows
 }
 
-/// Builds the module's failure from the output of a failed dnf or yum, naming the package if one was not found.
+/// Builds the module's failure from the output of a failed dnf or yum, naming the package if one
+/// was not found.
 fn dnf_error(manager: Manager, output: &Output, names: &[String]) -> ModuleError {
     let said = output.text() + &output.errors();
     let missing = |name: &&String| {
         ["No match for argument: ", "Unable to find a match: ", "No package "].iter().any(|start| {
-            said.lines()
-                .any(|line| line.trim_start_matches("Error: ").strip_prefix(start).is_some_and(|rest| rest.starts_with(name.as_str())))
+            said.lines().any(|line| {
+                line.trim_start_matches("Error: ")
+                    .strip_prefix(start)
+                    .is_some_and(|rest| rest.starts_with(name.as_str()))
+            })
         })
     };
-    let absent: Vec<Value> = names.iter().filter(missing).map(|name| Value::from(format!("No package {name} available."))).collect();
+    let absent: Vec<Value> = names
+        .iter()
+        .filter(missing)
+        .map(|name| Value::from(format!("No package {name} available.")))
+        .collect();
     let failure = match names.iter().find(missing) {
         Some(name) => no_such_package(name),
         None => {
-            let lines = said.lines().skip_while(|line| !line.starts_with("Error")).collect::<Vec<_>>();
+            let lines =
+                said.lines().skip_while(|line| !line.starts_with("Error")).collect::<Vec<_>>();
             let told = if lines.is_empty() { said.trim().to_owned() } else { lines.join("\n") };
-            let script = failure::of_scripts(output).map(|why| format!("{why}\n")).unwrap_or_default();
+            let script =
+                failure::of_scripts(output).map(|why| format!("{why}\n")).unwrap_or_default();
             Failure::new(format!("{} failed: {script}{told}", manager.name()))
         }
     };
     let failure = failure.with("failures", absent).with("results", Vec::<Value>::new());
-    failure.with("rc", output.code).with("stdout", output.text()).with("stderr", output.errors()).into()
+    failure
+        .with("rc", output.code)
+        .with("stdout", output.text())
+        .with("stderr", output.errors())
+        .into()
 }
 
 #[cfg(test)]
@@ -481,7 +651,10 @@ mod tests {
                     x86_64        32:1.0-1   tests       6.0 k\nInstalling dependencies:\n three noarch 1.0-1 tests 6.0 k\n     replacing  \
                     old.noarch 0.9-1\nDowngrading:\n one noarch 1.0-1 tests 6.0 k\nRemoving:\n gone noarch 1.0-1 @tests 4\nInstalling \
                     Groups:\n Development Tools And More\n\nTransaction Summary\n====\nInstall  3 Packages\n";
-        let found: Vec<String> = parse_table(text).iter().map(|r| format!("{:?} {} {}", r.action, r.older, r.full())).collect();
+        let found: Vec<String> = parse_table(text)
+            .iter()
+            .map(|r| format!("{:?} {} {}", r.action, r.older, r.full()))
+            .collect();
         assert_eq!(
             found,
             [
@@ -496,18 +669,31 @@ mod tests {
 
     #[test]
     fn options_stand_where_every_dnf_takes_them() {
-        let options =
-            DnfOptions { flags: vec!["--enablerepo=x".into(), "--allowerasing".into(), "--best".into()], ..DnfOptions::default() };
-        let line = command(Manager::Dnf, "install", &["one".into()], &options, &["-y", "--downloadonly"]).line();
+        let options = DnfOptions {
+            flags: vec!["--enablerepo=x".into(), "--allowerasing".into(), "--best".into()],
+            ..DnfOptions::default()
+        };
+        let line =
+            command(Manager::Dnf, "install", &["one".into()], &options, &["-y", "--downloadonly"])
+                .line();
         assert_eq!(line, "dnf -y --enablerepo=x install --downloadonly --allowerasing --best one");
     }
 
     #[test]
     fn lists_that_are_missing_or_old() {
         for (said, blind) in [
-            ("Error: Cache-only enabled but no cache for 'tests'\nIgnoring repositories: tests\n", true),
-            ("Last metadata expiration check: 2 days, 0:00:01 ago on Fri Dec 18 21:34:20 2026.\n", true),
-            ("Last metadata expiration check: 0:00:01 ago on Fri Dec 18 21:34:20 2026.\nNo match for argument: none\n", false),
+            (
+                "Error: Cache-only enabled but no cache for 'tests'\nIgnoring repositories: tests\n",
+                true,
+            ),
+            (
+                "Last metadata expiration check: 2 days, 0:00:01 ago on Fri Dec 18 21:34:20 2026.\n",
+                true,
+            ),
+            (
+                "Last metadata expiration check: 0:00:01 ago on Fri Dec 18 21:34:20 2026.\nNo match for argument: none\n",
+                false,
+            ),
         ] {
             assert_eq!(lacks_fresh_cache(said), blind, "{said}");
         }

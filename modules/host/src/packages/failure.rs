@@ -38,7 +38,10 @@ fn broken(said: &str) -> Vec<Broken> {
     let (mut found, mut since): (Vec<Broken>, Vec<&str>) = (Vec::new(), Vec::new());
     let mut lines = said.lines().peekable();
     while let Some(line) = lines.next() {
-        let named = line.strip_prefix("dpkg: error processing ").and_then(|rest| rest.split_once(' ')).map(|(_, rest)| rest);
+        let named = line
+            .strip_prefix("dpkg: error processing ")
+            .and_then(|rest| rest.split_once(' '))
+            .map(|(_, rest)| rest);
         let Some(package) = named.and_then(|rest| rest.split(" (--").next()) else {
             match STEP_PREFIXES.iter().any(|step| line.starts_with(step)) {
                 true => since.clear(),
@@ -69,24 +72,41 @@ pub(super) fn broken_packages(output: &Output) -> Vec<Broken> {
     broken(&format!("{}\n{}", output.text(), output.errors()))
 }
 
-/// Returns one error message for each package that dpkg or apt-get failed on; if none is named, the last lines of the output.
+/// Returns one error message for each package that dpkg or apt-get failed on; if none is named, the
+/// last lines of the output.
 pub(super) fn of_dpkg(output: &Output) -> Vec<String> {
     let packages = broken_packages(output);
     if packages.is_empty() {
         let said = if output.stderr.is_empty() { output.text() } else { output.errors() };
         return vec![last(&said)];
     }
-    packages.into_iter().map(|Broken { package, why }| format!("the package {package}: {why}")).collect()
+    packages
+        .into_iter()
+        .map(|Broken { package, why }| format!("the package {package}: {why}"))
+        .collect()
 }
 
 /// Markers of a failed package script in the output of rpm, apk and pacman.
-const SCRIPT_FAILURE_MARKERS: [&str; 4] =
-    ["scriptlet failed", "script exited with error", "command failed to execute correctly", "failed to execute"];
+const SCRIPT_FAILURE_MARKERS: [&str; 4] = [
+    "scriptlet failed",
+    "script exited with error",
+    "command failed to execute correctly",
+    "failed to execute",
+];
 /// Prefixes of the lines that precede a script's output.
-const SCRIPT_START_PREFIXES: [&str; 8] =
-    ["Running scriptlet", "Executing ", "installing ", "upgrading ", "removing ", "Installing", "Upgrading", "("];
+const SCRIPT_START_PREFIXES: [&str; 8] = [
+    "Running scriptlet",
+    "Executing ",
+    "installing ",
+    "upgrading ",
+    "removing ",
+    "Installing",
+    "Upgrading",
+    "(",
+];
 
-/// Extracts the output of failed package scripts from the output of a manager other than apt. Returns `None` if no script failed.
+/// Extracts the output of failed package scripts from the output of a manager other than apt.
+/// Returns `None` if no script failed.
 pub(super) fn of_scripts(output: &Output) -> Option<String> {
     let of = |said: String| {
         let lines: Vec<&str> = said.lines().map(str::trim_end).collect();
@@ -95,9 +115,12 @@ pub(super) fn of_scripts(output: &Output) -> Option<String> {
         let end = lines.iter().rposition(failed).unwrap_or(at);
         let begun = lines[..at]
             .iter()
-            .rposition(|line| SCRIPT_START_PREFIXES.iter().any(|mark| line.trim_start().starts_with(mark)))
+            .rposition(|line| {
+                SCRIPT_START_PREFIXES.iter().any(|mark| line.trim_start().starts_with(mark))
+            })
             .unwrap_or(at.saturating_sub(MAX_SCRIPT_LINES));
-        let told = lines[begun..=end].iter().filter(|line| !line.is_empty()).copied().collect::<Vec<_>>();
+        let told =
+            lines[begun..=end].iter().filter(|line| !line.is_empty()).copied().collect::<Vec<_>>();
         Some(told[told.len().saturating_sub(2 * MAX_SCRIPT_LINES)..].join("\n"))
     };
     let told: Vec<String> = [output.text(), output.errors()].into_iter().filter_map(of).collect();
@@ -120,12 +143,16 @@ mod tests {
                     package case-db (--configure):\n installed case-db package post-installation script subprocess returned error exit \
                     status 1\nPreparing to unpack /srv/no.deb ...\ndpkg: error processing archive /srv/no.deb (--unpack):\n trying to \
                     overwrite '/etc/x', which is also in package y 1\nErrors were encountered while processing:\n case-db\n /srv/no.deb\n";
-        let found: Vec<(String, String)> = broken(said).into_iter().map(|broken| (broken.package, broken.why)).collect();
-        let script =
-            "cannot reach the database db1\ninstalled case-db package post-installation script subprocess returned error exit status 1";
-        let wanted = [("case-db", script), ("/srv/no.deb", "trying to overwrite '/etc/x', which is also in package y 1")];
+        let found: Vec<(String, String)> =
+            broken(said).into_iter().map(|broken| (broken.package, broken.why)).collect();
+        let script = "cannot reach the database db1\ninstalled case-db package post-installation script subprocess returned error exit status 1";
+        let wanted = [
+            ("case-db", script),
+            ("/srv/no.deb", "trying to overwrite '/etc/x', which is also in package y 1"),
+        ];
         assert_eq!(found, wanted.map(|(package, why)| (package.to_string(), why.to_string())));
-        let output = Output { stderr: b"E: Unable to fetch some archives\n".to_vec(), ..Output::default() };
+        let output =
+            Output { stderr: b"E: Unable to fetch some archives\n".to_vec(), ..Output::default() };
         assert_eq!(of_dpkg(&output), ["E: Unable to fetch some archives"]);
     }
 
@@ -145,6 +172,9 @@ mod tests {
             let found = of_scripts(&Output { stdout: said.into(), ..Output::default() });
             assert_eq!(found.as_deref().map(str::trim_start), Some(told.trim_start()));
         }
-        assert_eq!(of_scripts(&Output { stdout: b"Nothing to do.\n".to_vec(), ..Output::default() }), None);
+        assert_eq!(
+            of_scripts(&Output { stdout: b"Nothing to do.\n".to_vec(), ..Output::default() }),
+            None
+        );
     }
 }

@@ -28,7 +28,9 @@ impl Packages<'_> {
         let words: &[&str] = match manager {
             Manager::Apt => {
                 let Ok(installed) = self.dpkg() else { return false };
-                return names.iter().any(|name| !installed.has(name) && self.planned(name).is_none());
+                return names
+                    .iter()
+                    .any(|name| !installed.has(name) && self.planned(name).is_none());
             }
             Manager::Dnf | Manager::Yum | Manager::Zypper => &["rpm", "-q", "--"],
             Manager::Apk => &["apk", "info", "-e", "--"],

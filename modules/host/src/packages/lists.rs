@@ -20,15 +20,16 @@ pub(super) const STAMP: &str = "/var/lib/apt/periodic/update-success-stamp";
 /// The timeout for fetching lists in a plan, in seconds.
 const FETCH_TIMEOUT_SECS: u64 = 60;
 /// Disables the host's update hooks, which must not run for a plan's private lists.
-const CLEAR_UPDATE_HOOKS: &str =
-    "#clear APT::Update::Pre-Invoke;\n#clear APT::Update::Post-Invoke;\n#clear APT::Update::Post-Invoke-Success;\n";
+const CLEAR_UPDATE_HOOKS: &str = "#clear APT::Update::Pre-Invoke;\n#clear APT::Update::Post-Invoke;\n#clear APT::Update::Post-Invoke-Success;\n";
 
 impl Packages<'_> {
     /// Returns the Unix time at which the package lists were last fetched; 0 if never.
     pub fn lists_fetched(&mut self) -> u64 {
         let age = |path: &str| std::fs::metadata(path).and_then(|m| m.modified()).ok();
         let newest = [STAMP, LISTS].iter().filter_map(|p| age(p)).max();
-        newest.and_then(|t| t.duration_since(SystemTime::UNIX_EPOCH).ok()).map_or(0, |d| d.as_secs())
+        newest
+            .and_then(|t| t.duration_since(SystemTime::UNIX_EPOCH).ok())
+            .map_or(0, |d| d.as_secs())
     }
 
     /// Returns the private directory with fresh package lists for this plan, calling `fetch` to
@@ -38,7 +39,10 @@ impl Packages<'_> {
         &mut self,
         fetch: impl FnOnce(&mut Host, &Path) -> Result<bool, ModuleError>,
     ) -> Result<Option<PathBuf>, ModuleError> {
-        if self.host.is_live() || self.host.is_remembering() || self.host.overlay().state(PACKAGE_LISTS, "").is_none() {
+        if self.host.is_live()
+            || self.host.is_remembering()
+            || self.host.overlay().state(PACKAGE_LISTS, "").is_none()
+        {
             return Ok(None);
         }
         if self.host.new_lists.is_none() {
@@ -49,31 +53,50 @@ impl Packages<'_> {
             let fetched = open.is_ok() && fetch(self.host, folder.path())?;
             self.host.new_lists = Some(fetched.then_some(folder));
         }
-        Ok(self.host.new_lists.as_ref().and_then(Option::as_ref).map(|folder| folder.path().to_owned()))
+        Ok(self
+            .host
+            .new_lists
+            .as_ref()
+            .and_then(Option::as_ref)
+            .map(|folder| folder.path().to_owned()))
     }
 
-    /// Returns the options that point apt at this plan's private, freshly fetched package lists, fetching them on first use. Empty if the
-    /// host's own lists are to be used.
+    /// Returns the options that point apt at this plan's private, freshly fetched package lists,
+    /// fetching them on first use. Empty if the host's own lists are to be used.
     pub(super) fn lists_of_apt(&mut self) -> Result<Vec<String>, ModuleError> {
         let folder = self.folder_with_lists(|host, folder| {
             if prepare(folder).is_err() {
                 return Ok(false);
             }
             let conf = folder.join("conf").display().to_string();
-            let words =
-                ["timeout".into(), FETCH_TIMEOUT_SECS.to_string(), "apt-get".into(), "-q".into(), "update".into(), "-c".into(), conf];
+            let words = [
+                "timeout".into(),
+                FETCH_TIMEOUT_SECS.to_string(),
+                "apt-get".into(),
+                "-q".into(),
+                "update".into(),
+                "-c".into(),
+                conf,
+            ];
             // A plan does not wait long for a mirror.
-            let patience = ["Acquire::Retries=0", "Acquire::http::Timeout=5", "Acquire::https::Timeout=5"];
-            let patience = patience.into_iter().flat_map(|option| ["-o".to_string(), option.to_string()]);
+            let patience =
+                ["Acquire::Retries=0", "Acquire::http::Timeout=5", "Acquire::https::Timeout=5"];
+            let patience =
+                patience.into_iter().flat_map(|option| ["-o".to_string(), option.to_string()]);
             let argv = words.into_iter().chain(apt_list_options(folder)).chain(patience);
             let said = host.query(&Command { environment: plain(), ..Command::new(argv) })?;
-            Ok(said.success() && !said.errors().lines().any(|line| line.starts_with("E:") || line.contains("Failed to fetch")))
+            Ok(said.success()
+                && !said
+                    .errors()
+                    .lines()
+                    .any(|line| line.starts_with("E:") || line.contains("Failed to fetch")))
         })?;
         Ok(folder.map(|folder| apt_list_options(&folder)).unwrap_or_default())
     }
 
-    /// Returns the options that point apk or pacman at this plan's private, freshly fetched package lists, fetching them on first use.
-    /// Empty for other managers, or if the host's own lists are to be used.
+    /// Returns the options that point apk or pacman at this plan's private, freshly fetched package
+    /// lists, fetching them on first use. Empty for other managers, or if the host's own lists are
+    /// to be used.
     pub(super) fn lists_of(&mut self, program: &Program) -> Result<Vec<String>, ModuleError> {
         let (option, words): (&str, &[&str]) = match program.manager {
             Manager::Apk => ("--cache-dir", &["update"]),
@@ -83,10 +106,13 @@ impl Packages<'_> {
         let options = |folder: &Path| [option.to_string(), folder.display().to_string()];
         let folder = self.folder_with_lists(|host, folder| {
             // pacman also reads its database of installed packages from this directory.
-            if program.manager == Manager::Pacman && symlink("/var/lib/pacman/local", folder.join("local")).is_err() {
+            if program.manager == Manager::Pacman
+                && symlink("/var/lib/pacman/local", folder.join("local")).is_err()
+            {
                 return Ok(false);
             }
-            let words = options(folder).into_iter().chain(words.iter().map(|word| (*word).to_string()));
+            let words =
+                options(folder).into_iter().chain(words.iter().map(|word| (*word).to_string()));
             let mut command = program.command(words.collect());
             command.argv.splice(0..0, ["timeout".to_string(), FETCH_TIMEOUT_SECS.to_string()]);
             Ok(host.query(&command)?.success())
@@ -99,8 +125,11 @@ impl Packages<'_> {
     pub(super) fn lists_of_dnf(&mut self) -> Result<Option<PathBuf>, ModuleError> {
         self.folder_with_lists(|host, folder| {
             let set = |name: &str, folder: &Path| format!("--setopt={name}={}", folder.display());
-            let argv = ["timeout".into(), FETCH_TIMEOUT_SECS.to_string(), "dnf".into(), "-q".into()].into_iter();
-            let argv = argv.chain([set("cachedir", folder), set("logdir", folder), "makecache".into()]);
+            let argv =
+                ["timeout".into(), FETCH_TIMEOUT_SECS.to_string(), "dnf".into(), "-q".into()]
+                    .into_iter();
+            let argv =
+                argv.chain([set("cachedir", folder), set("logdir", folder), "makecache".into()]);
             Ok(host.query(&Command { environment: plain(), ..Command::new(argv) })?.success())
         })
     }

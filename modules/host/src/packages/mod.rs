@@ -73,7 +73,10 @@ impl Manager {
         let program = |paths: &[&str]| paths.iter().any(|p| Path::new(p).exists());
         // Other distributions' tools may be installed too. A Debian host with a dpkg status file
         // uses apt regardless.
-        if Path::new("/var/lib/dpkg/status").exists() && Path::new("/etc/debian_version").exists() && program(&["/usr/bin/apt-get"]) {
+        if Path::new("/var/lib/dpkg/status").exists()
+            && Path::new("/etc/debian_version").exists()
+            && program(&["/usr/bin/apt-get"])
+        {
             return Some(Manager::Apt);
         }
         [
@@ -135,7 +138,9 @@ impl Step {
             _ if self.unknown => self.unknown_version(),
             after => after.clone().into(),
         };
-        let before = open_before.filter(|_| action != Action::Create).unwrap_or_else(|| self.before.clone().into());
+        let before = open_before
+            .filter(|_| action != Action::Create)
+            .unwrap_or_else(|| self.before.clone().into());
         Change::new(action, KIND, &*self.name).field("version", before, after)
     }
 }
@@ -150,7 +155,9 @@ fn is_reviewed(reviewed: &ReviewedPackages, step: &Step) -> bool {
     match &step.after {
         _ if step.unknown => reviewed.open || planned.is_some(),
         None => reviewed.go.contains(&step.name),
-        Some(version) => planned.map_or(reviewed.open, |(_, planned)| planned.as_ref().is_none_or(|planned| planned == version)),
+        Some(version) => planned.map_or(reviewed.open, |(_, planned)| {
+            planned.as_ref().is_none_or(|planned| planned == version)
+        }),
     }
 }
 
@@ -158,19 +165,32 @@ impl Packages<'_> {
     /// Rejects steps that are not in the reviewed plan, before anything changes.
     fn require_reviewed(&mut self, steps: &[Step]) -> Result<(), ModuleError> {
         if self.host.is_restricted() {
-            return self.host.approve(&steps.iter().map(|step| step.change(None)).collect::<Vec<_>>());
+            return self
+                .host
+                .approve(&steps.iter().map(|step| step.change(None)).collect::<Vec<_>>());
         }
-        let Some(reviewed) = self.host.reviewed.as_ref().filter(|_| self.host.is_live()) else { return Ok(()) };
+        let Some(reviewed) = self.host.reviewed.as_ref().filter(|_| self.host.is_live()) else {
+            return Ok(());
+        };
         let told = |step: &Step| match (&step.before, &step.after) {
             (_, None) if !step.unknown => format!("{} goes", step.name),
-            (_, after) => format!("{} {}comes", step.name, after.as_ref().map(|version| format!("{version} ")).unwrap_or_default()),
+            (_, after) => format!(
+                "{} {}comes",
+                step.name,
+                after.as_ref().map(|version| format!("{version} ")).unwrap_or_default()
+            ),
         };
-        let others: Vec<String> = steps.iter().filter(|step| !is_reviewed(reviewed, step)).map(told).collect();
+        let others: Vec<String> =
+            steps.iter().filter(|step| !is_reviewed(reviewed, step)).map(told).collect();
         if others.is_empty() {
             return Ok(());
         }
-        let failure = Failure::new(format!("the reviewed plan does not have this: {}", others.join(", ")));
-        Err(failure.hint("no package was touched; plan again, and have it reviewed").with(UNREVIEWED, others).into())
+        let failure =
+            Failure::new(format!("the reviewed plan does not have this: {}", others.join(", ")));
+        Err(failure
+            .hint("no package was touched; plan again, and have it reviewed")
+            .with(UNREVIEWED, others)
+            .into())
     }
 
     /// Records each step as a change and, in a plan, in the overlay. The files, users and units of
@@ -179,8 +199,9 @@ impl Packages<'_> {
         self.record_asked(steps, &[]);
     }
 
-    /// Records each step as a change and, in a plan, in the overlay. `asked` are the names as the task gives them: a version pinned there
-    /// stays known even if the lists or apt's preferences change first.
+    /// Records each step as a change and, in a plan, in the overlay. `asked` are the names as the
+    /// task gives them: a version pinned there stays known even if the lists or apt's preferences
+    /// change first.
     fn record_asked(&mut self, steps: &[Step], asked: &[String]) {
         if let Some(step) = steps.first() {
             self.host.needs_root(|| format!("change the package {}", step.name));
@@ -189,12 +210,16 @@ impl Packages<'_> {
         let is_new = |step: &&Step| step.before.is_none() && (step.after.is_some() || step.unknown);
         // Managers list dependencies first. If several packages may provide something, the
         // requested one is reported. dpkg has file lists only in package archives.
-        let manager = Manager::detect().filter(|manager| *manager != Manager::Apt && foreseen.iter().any(|step| is_new(&step)));
-        let mut lists = manager.map(|manager| FileLists::of(manager.name(), foreseen.iter().map(|step| &*step.name)));
+        let manager = Manager::detect().filter(|manager| {
+            *manager != Manager::Apt && foreseen.iter().any(|step| is_new(&step))
+        });
+        let mut lists = manager
+            .map(|manager| FileLists::of(manager.name(), foreseen.iter().map(|step| &*step.name)));
         let elsewhere = self.files_elsewhere(foreseen.iter().filter(is_new));
         for step in foreseen.iter().rev().filter(is_new) {
             let name = without_architecture(&step.name);
-            let mut package = Package::new(name, step.homemade, dpkg::archive_in_cache(name)).listed(lists.take());
+            let mut package = Package::new(name, step.homemade, dpkg::archive_in_cache(name))
+                .listed(lists.take());
             if let Some(found) = elsewhere.iter().find(|found| found.name == step.name) {
                 package = package.holding(found.paths.iter().map(PathBuf::from).collect());
             }
@@ -206,22 +231,30 @@ impl Packages<'_> {
         let others = !self.host.is_live() && self.awaits_other_preferences();
         for step in steps {
             let mut step = step.clone();
-            let is_free = step.after.is_some() && !asked.iter().any(|asked| is_version_of(asked, &step.name));
+            let is_free =
+                step.after.is_some() && !asked.iter().any(|asked| is_version_of(asked, &step.name));
             step.unknown |= is_free && (open || others);
             step.after = step.after.filter(|_| !(is_free && others));
             // An earlier task of the plan may have left the version unknown.
-            let open_before = self.host.remembered(KIND, &step.name).filter(|state| matches!(state, Value::Unknown(_)));
+            let open_before = self
+                .host
+                .remembered(KIND, &step.name)
+                .filter(|state| matches!(state, Value::Unknown(_)));
             self.host.record(step.change(open_before));
             if !self.host.is_live() {
-                let after = if step.unknown { step.unknown_version() } else { step.after.clone().into() };
+                let after =
+                    if step.unknown { step.unknown_version() } else { step.after.clone().into() };
                 self.host.overlay().set_state(KIND, &step.name, after);
             }
         }
     }
 
-    /// Fetches from other hosts of the run the file lists of those new packages that are `homemade` and have no cached archive here.
+    /// Fetches from other hosts of the run the file lists of those new packages that are `homemade`
+    /// and have no cached archive here.
     fn files_elsewhere<'s>(&mut self, new: impl Iterator<Item = &'s Step>) -> Vec<PackageFiles> {
-        let asked = new.filter(|step| step.homemade && dpkg::archive_in_cache(without_architecture(&step.name)).is_none());
+        let asked = new.filter(|step| {
+            step.homemade && dpkg::archive_in_cache(without_architecture(&step.name)).is_none()
+        });
         let names: Vec<String> = asked.map(|step| step.name.clone()).collect();
         if names.is_empty() { Vec::new() } else { self.host.blobs.package_files(names) }
     }
@@ -239,14 +272,19 @@ impl Packages<'_> {
     /// that may have.
     fn awaits_new_lists(&mut self) -> bool {
         let overlay = self.host.overlay();
-        let is_manager = |word: &str| matches!(word, "apt" | "aptitude" | "dnf" | "yum" | "zypper" | "apk" | "pacman");
-        let runs_one = |what: &str| what.split(|letter: char| !letter.is_ascii_alphanumeric()).any(is_manager);
+        let is_manager = |word: &str| {
+            matches!(word, "apt" | "aptitude" | "dnf" | "yum" | "zypper" | "apk" | "pacman")
+        };
+        let runs_one =
+            |what: &str| what.split(|letter: char| !letter.is_ascii_alphanumeric()).any(is_manager);
         overlay.state(PACKAGE_LISTS, "").is_some() || overlay.programs().any(runs_one)
     }
 
     /// Returns true if this plan changes apt's version preferences.
     fn awaits_other_preferences(&mut self) -> bool {
-        self.host.overlay().nodes.keys().any(|path| path.starts_with("/etc/apt/preferences.d") || path == Path::new("/etc/apt/preferences"))
+        self.host.overlay().nodes.keys().any(|path| {
+            path.starts_with("/etc/apt/preferences.d") || path == Path::new("/etc/apt/preferences")
+        })
     }
 
     /// Returns true if an earlier task of this plan would leave a package at this version, or
@@ -259,8 +297,8 @@ impl Packages<'_> {
         }
     }
 
-    /// Returns the version that this plan would leave installed, empty if it is unknown. `Some(None)`: the plan removes the package;
-    /// `None`: the plan has not touched it.
+    /// Returns the version that this plan would leave installed, empty if it is unknown.
+    /// `Some(None)`: the plan removes the package; `None`: the plan has not touched it.
     fn planned(&mut self, name: &str) -> Option<Option<String>> {
         match self.host.remembered(KIND, name)? {
             Value::Null => Some(None),
@@ -269,7 +307,8 @@ impl Packages<'_> {
         }
     }
 
-    /// Runs a changing command and fails with the message `doing` if it does not succeed. Returns `None` in a plan, where nothing runs.
+    /// Runs a changing command and fails with the message `doing` if it does not succeed. Returns
+    /// `None` in a plan, where nothing runs.
     fn perform(&mut self, command: &Command, doing: &str) -> Result<Option<Output>, ModuleError> {
         self.host.perform(&command.clone().whole())?.map(|o| o.require(doing)).transpose()
     }
@@ -285,7 +324,9 @@ pub(crate) fn without_architecture(name: &str) -> &str {
 /// package `name`.
 fn is_version_of(asked: &str, name: &str) -> bool {
     let version = asked.strip_prefix(name).and_then(|rest| rest.strip_prefix(['=', '-']));
-    version.is_some_and(|version| version.starts_with(|first: char| first.is_ascii_digit()) && !version.contains('*'))
+    version.is_some_and(|version| {
+        version.starts_with(|first: char| first.is_ascii_digit()) && !version.contains('*')
+    })
 }
 
 /// Builds the error for an unknown package name.
@@ -296,7 +337,10 @@ fn no_such_package(name: &str) -> Failure {
 
 fn did_not_converge(names: &[String], wanted: Wanted) -> ModuleError {
     let is = if wanted == Wanted::Absent { "are still installed" } else { "are still missing" };
-    ModuleError::failed(format!("packages did not converge: {} {is}, though the package manager reported no error", names.join(", ")))
+    ModuleError::failed(format!(
+        "packages did not converge: {} {is}, though the package manager reported no error",
+        names.join(", ")
+    ))
 }
 
 #[cfg(test)]
@@ -306,7 +350,11 @@ mod tests {
     #[test]
     fn only_reviewed_packages_come_and_go() {
         let mut bench = crate::test_support::TestHost::new();
-        let step = |name: &str, after: Option<&str>| Step { name: name.into(), after: after.map(Into::into), ..Step::default() };
+        let step = |name: &str, after: Option<&str>| Step {
+            name: name.into(),
+            after: after.map(Into::into),
+            ..Step::default()
+        };
         let mut refused = |open: bool, step: Step| {
             bench.host.begin(true, Vec::new());
             let come = vec![("tool".to_string(), Some("1".to_string())), ("any".to_string(), None)];
@@ -321,22 +369,43 @@ mod tests {
             assert_eq!(refused(false, step(name, after)), None, "{name}");
         }
         assert_eq!(refused(true, step("more", Some("1"))), None);
-        assert_eq!(refused(false, step("more", Some("1"))).as_deref(), Some("the reviewed plan does not have this: more 1 comes"));
-        assert!(refused(true, step("tool", Some("2"))).is_some() && refused(true, step("tool", None)).is_some());
+        assert_eq!(
+            refused(false, step("more", Some("1"))).as_deref(),
+            Some("the reviewed plan does not have this: more 1 comes")
+        );
+        assert!(
+            refused(true, step("tool", Some("2"))).is_some()
+                && refused(true, step("tool", None)).is_some()
+        );
     }
 
     #[test]
     fn versions_are_open_where_apply_fetches_lists_first() {
         let mut bench = crate::test_support::TestHost::new();
-        let steps = |name: &str| [Step { name: name.into(), before: None, after: Some("1.0".into()), unknown: false, ..Step::default() }];
-        let versions = |host: &mut Host| host.finish().into_iter().map(|change| change.fields[0].after.clone()).collect::<Vec<_>>();
+        let steps = |name: &str| {
+            [Step {
+                name: name.into(),
+                before: None,
+                after: Some("1.0".into()),
+                unknown: false,
+                ..Step::default()
+            }]
+        };
+        let versions = |host: &mut Host| {
+            host.finish()
+                .into_iter()
+                .map(|change| change.fields[0].after.clone())
+                .collect::<Vec<_>>()
+        };
         let host = &mut bench.host;
         host.packages().record(&steps("a"));
         assert_eq!(versions(host), [Value::str("1.0")]);
         host.packages().expect_new_lists();
         host.packages().record(&steps("b"));
         assert_eq!(versions(host), [Value::str("1.0 or newer")]);
-        assert!(host.packages().is_planned("b", Some("1.1")) && !host.packages().is_planned("b", None));
+        assert!(
+            host.packages().is_planned("b", Some("1.1")) && !host.packages().is_planned("b", None)
+        );
         assert!(!host.packages().is_planned("a", Some("1.1")), "that one is of the old lists");
         host.packages().record_asked(&steps("d"), &["d=1.0".into()]);
         assert_eq!(versions(host), [Value::str("1.0")], "the task says it");
@@ -360,8 +429,16 @@ mod tests {
         let host = &mut bench.host;
         host.packages().record(&[step("old", Some("1"), Some("2")), step("gone", Some("1"), None)]);
         assert_eq!(host.files().stat(missing).expect("known"), None);
-        host.packages().record(&[step("libsuch", None, Some("1")), step("no-such", None, Some("1")), step("x", None, Some("1"))]);
-        assert_eq!(host.files().stat(Path::new("/etc/shop.conf")).expect("known"), None, "none of them brings this");
+        host.packages().record(&[
+            step("libsuch", None, Some("1")),
+            step("no-such", None, Some("1")),
+            step("x", None, Some("1")),
+        ]);
+        assert_eq!(
+            host.files().stat(Path::new("/etc/shop.conf")).expect("known"),
+            None,
+            "none of them brings this"
+        );
         let Err(ModuleError::Unknown(why)) = host.files().stat(missing) else { panic!("known") };
         assert_eq!(why, "/etc/no-such/conf.d may be made by the package no-such");
     }

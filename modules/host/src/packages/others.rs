@@ -28,21 +28,34 @@ pub struct Program {
 
 impl Packages<'_> {
     /// Installs, upgrades or removes packages with a manager other than apt.
-    pub fn converge_with(&mut self, program: &Program, names: &[String], wanted: Wanted) -> Result<Option<Output>, ModuleError> {
+    pub fn converge_with(
+        &mut self,
+        program: &Program,
+        names: &[String],
+        wanted: Wanted,
+    ) -> Result<Option<Output>, ModuleError> {
         let manager = program.manager;
         self.mend_others(manager)?;
         let installed = self.installed(program, names)?;
-        let newer = if wanted == Wanted::Latest { self.upgradable(program)? } else { HashMap::new() };
+        let newer =
+            if wanted == Wanted::Latest { self.upgradable(program)? } else { HashMap::new() };
         let mut steps = Vec::new();
         for name in names {
             let bare = bare(manager, name);
             self.host.declare(super::KIND, bare, wanted == Wanted::Absent);
             let has = self.planned(bare).unwrap_or_else(|| installed.get(name).cloned());
-            let step =
-                |after: Option<String>, unknown| Step { name: bare.to_string(), before: has.clone(), after, unknown, ..Step::default() };
+            let step = |after: Option<String>, unknown| Step {
+                name: bare.to_string(),
+                before: has.clone(),
+                after,
+                unknown,
+                ..Step::default()
+            };
             match (wanted, &has) {
                 (Wanted::Absent, Some(_)) => steps.push((name.clone(), step(None, false))),
-                (Wanted::Present | Wanted::Latest, None) => steps.push((name.clone(), step(None, true))),
+                (Wanted::Present | Wanted::Latest, None) => {
+                    steps.push((name.clone(), step(None, true)))
+                }
                 (Wanted::Latest, Some(_)) if newer.contains_key(bare) => {
                     let version = newer.get(bare).cloned().flatten();
                     let unknown = version.is_none();
@@ -57,12 +70,19 @@ impl Packages<'_> {
         let (todo, steps): (Vec<String>, Vec<Step>) = steps.into_iter().unzip();
         self.require_reviewed(&steps)?;
         self.record(&steps);
-        let Some(output) = self.host.perform(&program.command(program.verb(wanted, &todo)).whole())? else { return Ok(None) };
+        let Some(output) =
+            self.host.perform(&program.command(program.verb(wanted, &todo)).whole())?
+        else {
+            return Ok(None);
+        };
         if !program.did_it(&output) {
             return Err(program.refused(&output, &todo).into());
         }
         let now = self.installed(program, &todo)?;
-        let left: Vec<String> = todo.into_iter().filter(|n| now.contains_key(n) == (wanted == Wanted::Absent)).collect();
+        let left: Vec<String> = todo
+            .into_iter()
+            .filter(|n| now.contains_key(n) == (wanted == Wanted::Absent))
+            .collect();
         if left.is_empty() { Ok(Some(output)) } else { Err(did_not_converge(&left, wanted)) }
     }
 
@@ -83,11 +103,17 @@ impl Packages<'_> {
         self.run_steps(program, verb, &steps)
     }
 
-    /// Runs `zypper dist-upgrade`, which may also downgrade packages and change their vendor. Returns `None` in a plan or if there is
-    /// nothing to do.
-    pub fn follow_repositories(&mut self, program: &Program) -> Result<Option<Output>, ModuleError> {
+    /// Runs `zypper dist-upgrade`, which may also downgrade packages and change their vendor.
+    /// Returns `None` in a plan or if there is nothing to do.
+    pub fn follow_repositories(
+        &mut self,
+        program: &Program,
+    ) -> Result<Option<Output>, ModuleError> {
         let verb = "dist-upgrade";
-        let words = ["--xmlout", verb, "--dry-run"].map(String::from).into_iter().chain(program.of_command.iter().cloned());
+        let words = ["--xmlout", verb, "--dry-run"]
+            .map(String::from)
+            .into_iter()
+            .chain(program.of_command.iter().cloned());
         let output = self.host.query(&program.command(words.collect()))?;
         if !output.success() {
             return Err(self.host.premature(program.refused(&output, &[])));
@@ -95,8 +121,14 @@ impl Packages<'_> {
         self.run_steps(program, verb, &parse_zypper_summary(&output.text()))
     }
 
-    /// Records `steps` as changes and runs the manager's command `verb`. Returns `None` in a plan or if there are no steps.
-    fn run_steps(&mut self, program: &Program, verb: &str, steps: &[Step]) -> Result<Option<Output>, ModuleError> {
+    /// Records `steps` as changes and runs the manager's command `verb`. Returns `None` in a plan
+    /// or if there are no steps.
+    fn run_steps(
+        &mut self,
+        program: &Program,
+        verb: &str,
+        steps: &[Step],
+    ) -> Result<Option<Output>, ModuleError> {
         if steps.is_empty() {
             return Ok(None);
         }
@@ -120,19 +152,31 @@ impl Packages<'_> {
         };
         self.expect_new_lists();
         let command = program.command(words.iter().map(|w| w.to_string()).collect());
-        self.perform(&command, &format!("{} cannot fetch the package lists", program.manager.name())).map(|_| ())
+        self.perform(
+            &command,
+            &format!("{} cannot fetch the package lists", program.manager.name()),
+        )
+        .map(|_| ())
     }
 
     /// Returns the given packages that are not installed.
-    pub fn missing(&mut self, program: &Program, names: &[String]) -> Result<Vec<String>, ModuleError> {
+    pub fn missing(
+        &mut self,
+        program: &Program,
+        names: &[String],
+    ) -> Result<Vec<String>, ModuleError> {
         let installed = self.installed(program, names)?;
-        let is_missing =
-            |name: &&String| !self.planned(bare(program.manager, name)).map_or(installed.contains_key(*name), |has| has.is_some());
+        let is_missing = |name: &&String| {
+            !self
+                .planned(bare(program.manager, name))
+                .map_or(installed.contains_key(*name), |has| has.is_some())
+        };
         Ok(names.iter().filter(is_missing).cloned().collect())
     }
 
-    /// Sets the install reason of packages to `explicit` or `dependency`, by running the manager with `words` and each name. `kept` lists
-    /// the packages that are explicitly installed at present.
+    /// Sets the install reason of packages to `explicit` or `dependency`, by running the manager
+    /// with `words` and each name. `kept` lists the packages that are explicitly installed at
+    /// present.
     pub fn keep_as(
         &mut self,
         program: &Program,
@@ -143,30 +187,57 @@ impl Packages<'_> {
     ) -> Result<(), ModuleError> {
         for name in names {
             // A package that a plan would install is requested by name, so it is explicit.
-            let is_to_be = !self.host.is_live() && self.installed(program, std::slice::from_ref(name))?.is_empty();
+            let is_to_be = !self.host.is_live()
+                && self.installed(program, std::slice::from_ref(name))?.is_empty();
             let name = bare(program.manager, name);
             let observe = |host: &mut Host| {
-                let own = is_to_be || kept(host)?.iter().any(|kept| bare(program.manager, kept) == name);
+                let own =
+                    is_to_be || kept(host)?.iter().any(|kept| bare(program.manager, kept) == name);
                 Ok(Value::str(if own { "explicit" } else { "dependency" }))
             };
-            let command = program.command(words.iter().copied().chain([name]).map(String::from).collect());
-            self.host
-                .converge_setting(Setting { kind: super::KIND, name, field: "reason" }, &Value::str(reason), observe, |_| vec![command])?;
+            let command =
+                program.command(words.iter().copied().chain([name]).map(String::from).collect());
+            self.host.converge_setting(
+                Setting { kind: super::KIND, name, field: "reason" },
+                &Value::str(reason),
+                observe,
+                |_| vec![command],
+            )?;
         }
         Ok(())
     }
 
     /// Returns the version of each given package that is installed.
-    pub(super) fn installed(&mut self, program: &Program, names: &[String]) -> Result<HashMap<String, String>, ModuleError> {
+    pub(super) fn installed(
+        &mut self,
+        program: &Program,
+        names: &[String],
+    ) -> Result<HashMap<String, String>, ModuleError> {
         let mut found = HashMap::new();
         for name in names {
             let argv: Vec<&str> = match program.manager {
                 Manager::Apk => vec!["apk", "info", "-e", "-v", "--", bare(program.manager, name)],
-                Manager::Pacman => vec![program.executable.as_deref().unwrap_or("pacman"), "-Q", "--", bare(program.manager, name)],
+                Manager::Pacman => vec![
+                    program.executable.as_deref().unwrap_or("pacman"),
+                    "-Q",
+                    "--",
+                    bare(program.manager, name),
+                ],
                 // A package that provides the name or file also matches.
-                _ => vec!["rpm", "-q", "--whatprovides", "--qf", "%{VERSION}-%{RELEASE}\\n", "--", name],
+                _ => vec![
+                    "rpm",
+                    "-q",
+                    "--whatprovides",
+                    "--qf",
+                    "%{VERSION}-%{RELEASE}\\n",
+                    "--",
+                    name,
+                ],
             };
-            let output = self.host.query(&Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(argv) })?;
+            let output = self.host.query(&Command {
+                environment: vec![("LC_ALL".into(), "C".into())],
+                ..Command::new(argv)
+            })?;
             if output.success()
                 && let Some(version) = version_of(program.manager, name, &output.text())
             {
@@ -177,7 +248,10 @@ impl Packages<'_> {
     }
 
     /// Returns the upgradable packages, with the new version if the manager reports it.
-    fn upgradable(&mut self, program: &Program) -> Result<HashMap<String, Option<String>>, ModuleError> {
+    fn upgradable(
+        &mut self,
+        program: &Program,
+    ) -> Result<HashMap<String, Option<String>>, ModuleError> {
         let words: Vec<String> = match program.manager {
             Manager::Apk => vec!["version".into(), "-l".into(), "<".into()],
             Manager::Pacman => vec!["-Qu".into()],
@@ -200,7 +274,8 @@ impl Program {
         output.success() || self.done.contains(&output.code)
     }
 
-    /// Builds the manager's non-interactive command line with its common options, followed by `words`.
+    /// Builds the manager's non-interactive command line with its common options, followed by
+    /// `words`.
     pub(super) fn command(&self, words: Vec<String>) -> Command {
         let start: &[&str] = match self.manager {
             Manager::Dnf | Manager::Yum | Manager::Apt => &["-y"],
@@ -213,7 +288,11 @@ impl Program {
             other => other.name(),
         };
         let program = self.executable.as_deref().unwrap_or(program);
-        let argv = std::iter::once(program).chain(start.iter().copied()).map(String::from).chain(self.options.iter().cloned()).chain(words);
+        let argv = std::iter::once(program)
+            .chain(start.iter().copied())
+            .map(String::from)
+            .chain(self.options.iter().cloned())
+            .chain(words);
         Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(argv) }
     }
 
@@ -228,10 +307,16 @@ impl Program {
             (_, Wanted::Absent) => &["remove"],
             (_, Wanted::Present | Wanted::Latest) => &["install"],
         };
-        words.iter().map(|w| w.to_string()).chain(self.of_command.iter().cloned()).chain(names.iter().cloned()).collect()
+        words
+            .iter()
+            .map(|w| w.to_string())
+            .chain(self.of_command.iter().cloned())
+            .chain(names.iter().cloned())
+            .collect()
     }
 
-    /// Builds the module's failure from the output of a failed manager, naming the package if one was not found.
+    /// Builds the module's failure from the output of a failed manager, naming the package if one
+    /// was not found.
     fn refused(&self, output: &Output, names: &[String]) -> Failure {
         let said = format!("{}{}", output.text(), output.errors());
         let markers = [
@@ -242,7 +327,9 @@ impl Program {
             "not found in package names",
             "No package",
         ];
-        let missing = names.iter().find(|n| said.lines().any(|l| l.contains(n.as_str()) && markers.iter().any(|m| l.contains(m))));
+        let missing = names.iter().find(|n| {
+            said.lines().any(|l| l.contains(n.as_str()) && markers.iter().any(|m| l.contains(m)))
+        });
         let failure = match missing {
             Some(name) => no_such_package(name),
             None => {
@@ -250,7 +337,10 @@ impl Program {
                 Failure::new(format!("{} failed: {why}", self.manager.name()))
             }
         };
-        failure.with("rc", output.code).with("stdout", output.text()).with("stderr", output.errors())
+        failure
+            .with("rc", output.code)
+            .with("stdout", output.text())
+            .with("stderr", output.errors())
     }
 }
 
@@ -258,7 +348,9 @@ impl Program {
 pub(super) fn bare(manager: Manager, name: &str) -> &str {
     match manager {
         Manager::Apk => name.split(['=', '<', '>', '~', '@']).next().unwrap_or(name),
-        Manager::Pacman | Manager::Zypper => name.split(['=', '<', '>', '~']).next().unwrap_or(name),
+        Manager::Pacman | Manager::Zypper => {
+            name.split(['=', '<', '>', '~']).next().unwrap_or(name)
+        }
         _ => name,
     }
 }
@@ -267,22 +359,35 @@ pub(super) fn bare(manager: Manager, name: &str) -> &str {
 fn version_of(manager: Manager, name: &str, text: &str) -> Option<String> {
     let line = text.lines().next()?.trim();
     let version = match manager {
-        Manager::Apk => line.strip_prefix(bare(manager, name)).map_or(line, |v| v.trim_start_matches('-')),
+        Manager::Apk => {
+            line.strip_prefix(bare(manager, name)).map_or(line, |v| v.trim_start_matches('-'))
+        }
         Manager::Pacman => line.split_once(' ')?.1,
         _ => line,
     };
     Some(version.to_string())
 }
 
-/// Parses the XML of a zypper dry run into steps. Patches, products and patterns are skipped, as they are only names for packages.
+/// Parses the XML of a zypper dry run into steps. Patches, products and patterns are skipped, as
+/// they are only names for packages.
 fn parse_zypper_summary(xml: &str) -> Vec<Step> {
     let Ok(tree) = Tree::parse(xml, Reading::default()) else { return Vec::new() };
     let mut steps = BTreeMap::new();
     for (id, node) in tree.nodes.iter().enumerate() {
-        let attribute = |wanted: &str| tree.attributes(id).iter().find(|(name, _)| name.local == wanted).map(|(_, value)| value.clone());
-        let within = node.parent.and_then(|parent| tree.name(parent)).map_or("", |name| name.local.as_str());
-        let is_package = attribute("type").or_else(|| attribute("kind")).as_deref() == Some("package");
-        let (Some(name), true, true) = (attribute("name"), is_package, within.starts_with("to-")) else { continue };
+        let attribute = |wanted: &str| {
+            tree.attributes(id)
+                .iter()
+                .find(|(name, _)| name.local == wanted)
+                .map(|(_, value)| value.clone())
+        };
+        let within =
+            node.parent.and_then(|parent| tree.name(parent)).map_or("", |name| name.local.as_str());
+        let is_package =
+            attribute("type").or_else(|| attribute("kind")).as_deref() == Some("package");
+        let (Some(name), true, true) = (attribute("name"), is_package, within.starts_with("to-"))
+        else {
+            continue;
+        };
         let (before, after) = match within {
             "to-remove" => (attribute("edition"), None),
             _ => (attribute("edition-old"), attribute("edition")),
@@ -299,15 +404,21 @@ fn parse_upgradable(manager: Manager, text: &str) -> HashMap<String, Option<Stri
             // `curl-8.1-r0 < 8.2-r0`
             Manager::Apk => {
                 let release = words.first()?.rsplit_once('-')?.0;
-                (words.get(1) == Some(&"<"))
-                    .then(|| Some((release.rsplit_once('-')?.0.to_string(), words.get(2).map(|v| v.to_string()))))?
+                (words.get(1) == Some(&"<")).then(|| {
+                    Some((
+                        release.rsplit_once('-')?.0.to_string(),
+                        words.get(2).map(|v| v.to_string()),
+                    ))
+                })?
             }
             // `curl 8.1-1 -> 8.2-1`
-            Manager::Pacman => (words.get(2) == Some(&"->")).then(|| Some((words[0].to_string(), words.get(3).map(|v| v.to_string()))))?,
+            Manager::Pacman => (words.get(2) == Some(&"->"))
+                .then(|| Some((words[0].to_string(), words.get(3).map(|v| v.to_string()))))?,
             // `v | repo | curl | 8.0 | 8.1 | x86_64`
             _ => {
                 let cells: Vec<&str> = line.split('|').map(str::trim).collect();
-                (cells.len() >= 6 && cells[0] == "v").then(|| (cells[2].to_string(), Some(cells[4].to_string())))
+                (cells.len() >= 6 && cells[0] == "v")
+                    .then(|| (cells[2].to_string(), Some(cells[4].to_string())))
             }
         }
     };
@@ -316,10 +427,15 @@ fn parse_upgradable(manager: Manager, text: &str) -> HashMap<String, Option<Stri
 
 /// Compares two versions of Debian packages (deb-version(7)).
 pub(super) fn compare(a: &str, b: &str) -> Ordering {
-    let epoch =
-        |v: &str| -> (u64, String) { v.split_once(':').map_or((0, v.to_string()), |(e, rest)| (e.parse().unwrap_or(0), rest.to_string())) };
+    let epoch = |v: &str| -> (u64, String) {
+        v.split_once(':')
+            .map_or((0, v.to_string()), |(e, rest)| (e.parse().unwrap_or(0), rest.to_string()))
+    };
     let ((ea, a), (eb, b)) = (epoch(a), epoch(b));
-    let revision = |v: &str| v.rsplit_once('-').map_or((v.to_string(), "0".to_string()), |(u, r)| (u.to_string(), r.to_string()));
+    let revision = |v: &str| {
+        v.rsplit_once('-')
+            .map_or((v.to_string(), "0".to_string()), |(u, r)| (u.to_string(), r.to_string()))
+    };
     let ((ua, ra), (ub, rb)) = (revision(&a), revision(&b));
     ea.cmp(&eb).then_with(|| compare_part(&ua, &ub)).then_with(|| compare_part(&ra, &rb))
 }
@@ -335,7 +451,9 @@ fn compare_part(a: &str, b: &str) -> Ordering {
         None => 0,
     };
     while !a.is_empty() || !b.is_empty() {
-        while a.first().is_some_and(|c| !c.is_ascii_digit()) || b.first().is_some_and(|c| !c.is_ascii_digit()) {
+        while a.first().is_some_and(|c| !c.is_ascii_digit())
+            || b.first().is_some_and(|c| !c.is_ascii_digit())
+        {
             let order = weight(a.first()).cmp(&weight(b.first()));
             if order.is_ne() {
                 return order;
@@ -344,7 +462,9 @@ fn compare_part(a: &str, b: &str) -> Ordering {
         }
         let number = |v: &[u8]| v.iter().take_while(|c| c.is_ascii_digit()).count();
         let (na, nb) = (number(a), number(b));
-        let digits = |v: &[u8], n: usize| String::from_utf8_lossy(&v[..n]).trim_start_matches('0').to_string();
+        let digits = |v: &[u8], n: usize| {
+            String::from_utf8_lossy(&v[..n]).trim_start_matches('0').to_string()
+        };
         let (da, db) = (digits(a, na), digits(b, nb));
         let order = da.len().cmp(&db.len()).then_with(|| da.cmp(&db));
         if order.is_ne() {
@@ -378,11 +498,18 @@ mod tests {
     #[test]
     fn newer_versions() {
         for (manager, text) in [
-            (Manager::Zypper, "S | Repository | Name | Current | Available | Arch\n--+--\nv | main | curl | 8.0 | 8.2-1 | x86_64\n"),
+            (
+                Manager::Zypper,
+                "S | Repository | Name | Current | Available | Arch\n--+--\nv | main | curl | 8.0 | 8.2-1 | x86_64\n",
+            ),
             (Manager::Apk, "Installed: Available:\ncurl-8.1-r0 < 8.2-1\n"),
             (Manager::Pacman, "curl 8.1-1 -> 8.2-1\n"),
         ] {
-            assert_eq!(parse_upgradable(manager, text), HashMap::from([("curl".to_string(), Some("8.2-1".to_string()))]), "{manager:?}");
+            assert_eq!(
+                parse_upgradable(manager, text),
+                HashMap::from([("curl".to_string(), Some("8.2-1".to_string()))]),
+                "{manager:?}"
+            );
         }
     }
 
@@ -398,10 +525,14 @@ More about it.</solvable></to-install>
 <to-remove><solvable type="package" name="libold" edition="0-9" arch="x86_64"/></to-remove>
 </install-summary>
 </stream>"#;
-        let steps =
-            parse_zypper_summary(said).into_iter().map(|step| (step.name, step.before.unwrap_or_default(), step.after.unwrap_or_default()));
+        let steps = parse_zypper_summary(said).into_iter().map(|step| {
+            (step.name, step.before.unwrap_or_default(), step.after.unwrap_or_default())
+        });
         let wanted = [("curl", "8.0-1", "8.2-1"), ("libnew", "", "1-1"), ("libold", "0-9", "")];
-        assert_eq!(steps.collect::<Vec<_>>(), wanted.map(|(a, b, c)| (a.to_string(), b.to_string(), c.to_string())));
+        assert_eq!(
+            steps.collect::<Vec<_>>(),
+            wanted.map(|(a, b, c)| (a.to_string(), b.to_string(), c.to_string()))
+        );
     }
 
     #[test]

@@ -38,7 +38,8 @@ impl Host {
 }
 
 impl Packages<'_> {
-    /// Removes and returns the queued tasks. Empty in a plan, or once a joint transaction has failed.
+    /// Removes and returns the queued tasks. Empty in a plan, or once a joint transaction has
+    /// failed.
     pub fn take_waiting(&mut self) -> Vec<Waiting> {
         let is_live = self.host.is_live();
         let batch = self.host.kept.of::<Batch>();
@@ -62,7 +63,11 @@ impl Packages<'_> {
     /// Like `take_waiting`, but empty if `own` was marked as unavailable by `lose_libraries`.
     pub fn take_waiting_with(&mut self, own: &[String]) -> Vec<Waiting> {
         let waiting = self.take_waiting();
-        if self.host.kept.of::<Batch>().unavailable.iter().any(|names| names == own) { Vec::new() } else { waiting }
+        if self.host.kept.of::<Batch>().unavailable.iter().any(|names| names == own) {
+            Vec::new()
+        } else {
+            waiting
+        }
     }
 
     /// Marks a task's libraries as unavailable.
@@ -70,14 +75,16 @@ impl Packages<'_> {
         self.host.kept.of::<Batch>().unavailable.push(names);
     }
 
-    /// Stores the names and the installer's output for each task whose libraries were installed early. `None` means that this failed.
+    /// Stores the names and the installer's output for each task whose libraries were installed
+    /// early. `None` means that this failed.
     pub fn keep_libraries(&mut self, came: Option<Vec<(Vec<String>, String)>>) {
         let batch = self.host.kept.of::<Batch>();
         batch.has_failed = came.is_none();
         batch.libraries = came.unwrap_or_default();
     }
 
-    /// Removes and returns the installer's output for these libraries, if they were installed early.
+    /// Removes and returns the installer's output for these libraries, if they were installed
+    /// early.
     pub fn take_libraries(&mut self, names: &[String]) -> Option<String> {
         let libraries = &mut self.host.kept.of::<Batch>().libraries;
         let index = libraries.iter().position(|(stored, _)| stored == names)?;

@@ -14,10 +14,15 @@ pub(super) struct Spec {
 impl Spec {
     pub(super) fn parse(text: &str) -> Spec {
         if let Some((name, version)) = text.split_once(">=") {
-            return Spec { name: name.trim().into(), version: Some((false, version.trim().into())) };
+            return Spec {
+                name: name.trim().into(),
+                version: Some((false, version.trim().into())),
+            };
         }
         match text.split_once('=') {
-            Some((name, version)) => Spec { name: name.trim().into(), version: Some((true, version.trim().into())) },
+            Some((name, version)) => {
+                Spec { name: name.trim().into(), version: Some((true, version.trim().into())) }
+            }
             None => Spec { name: text.trim().into(), version: None },
         }
     }
@@ -26,7 +31,9 @@ impl Spec {
     /// reliably handles only a single trailing `*`.
     pub(super) fn needs_version_lookup(&self) -> bool {
         match &self.version {
-            Some((true, pattern)) => pattern.strip_suffix('*').unwrap_or(pattern).contains(['*', '?', '[']),
+            Some((true, pattern)) => {
+                pattern.strip_suffix('*').unwrap_or(pattern).contains(['*', '?', '['])
+            }
             other => other.is_some(),
         }
     }
@@ -34,12 +41,15 @@ impl Spec {
     /// Returns the spec as a task writes it: `name`, `name=version` or `name>=version`.
     pub(super) fn written(&self) -> String {
         match &self.version {
-            Some((exact, version)) => format!("{}{}{version}", self.name, if *exact { "=" } else { ">=" }),
+            Some((exact, version)) => {
+                format!("{}{}{version}", self.name, if *exact { "=" } else { ">=" })
+            }
             None => self.name.clone(),
         }
     }
 
-    /// Returns the argument for apt-get: `name=version` for an exact version, otherwise the name alone.
+    /// Returns the argument for apt-get: `name=version` for an exact version, otherwise the name
+    /// alone.
     pub(super) fn argument(&self) -> String {
         match &self.version {
             Some((true, version)) => format!("{}={version}", self.name),
@@ -58,7 +68,10 @@ impl Spec {
     /// Returns the package's name in `steps`. apt picks a foreign architecture if there is no
     /// native package.
     pub(super) fn name_among<'a>(&'a self, steps: &'a [Step]) -> &'a str {
-        let alike = steps.iter().map(|step| step.name.as_str()).filter(|name| without_architecture(name) == self.name);
+        let alike = steps
+            .iter()
+            .map(|step| step.name.as_str())
+            .filter(|name| without_architecture(name) == self.name);
         alike.min_by_key(|name| name.len()).unwrap_or(&self.name)
     }
 
@@ -67,10 +80,12 @@ impl Spec {
         installed.versions.get(&self.name).cloned()
     }
 
-    /// Returns true if the spec has no version and is not installed itself, but an installed package provides its name. That suffices only
-    /// if no real package of that name is available.
+    /// Returns true if the spec has no version and is not installed itself, but an installed
+    /// package provides its name. That suffices only if no real package of that name is available.
     pub(super) fn is_provided(&self, installed: &Installed) -> bool {
-        self.version.is_none() && self.installed(installed).is_none() && installed.provided.contains(without_architecture(&self.name))
+        self.version.is_none()
+            && self.installed(installed).is_none()
+            && installed.provided.contains(without_architecture(&self.name))
     }
 }
 
@@ -87,7 +102,8 @@ mod tests {
         let least = Spec::parse("nginx>=1.22");
         assert!(least.accepts("1.22.1-9") && !least.accepts("1.9"));
         assert_eq!(least.argument(), "nginx");
-        let lookups = ["a", "a=1.2", "a=1.*", "a=2.*0-*", "a=1.?", "a>=1"].map(|name| Spec::parse(name).needs_version_lookup());
+        let lookups = ["a", "a=1.2", "a=1.*", "a=2.*0-*", "a=1.?", "a>=1"]
+            .map(|name| Spec::parse(name).needs_version_lookup());
         assert_eq!(lookups, [false, false, false, true, true, true]);
     }
 }

@@ -56,38 +56,60 @@ const CONTENT_ARGUMENTS: [&str; 2] = ["_blob", "_support"];
 
 /// Returns true if `id` is a valid async job id, and so safe as a file name.
 pub fn is_name(id: &str) -> bool {
-    !id.is_empty() && !id.starts_with('.') && id.chars().all(|c| c.is_ascii_alphanumeric() || c == '.')
+    !id.is_empty()
+        && !id.starts_with('.')
+        && id.chars().all(|c| c.is_ascii_alphanumeric() || c == '.')
 }
 
 impl Job {
-    /// Builds an async job from a request for [`STARTER`], fetching the file content that its module will need.
+    /// Builds an async job from a request for [`STARTER`], fetching the file content that its
+    /// module will need.
     pub fn asked(host: &mut Host, request: Request) -> Result<Job, ModuleError> {
-        let text = |name: &str| request.args.get(name).and_then(Value::as_str).unwrap_or_default().to_string();
+        let text = |name: &str| {
+            request.args.get(name).and_then(Value::as_str).unwrap_or_default().to_string()
+        };
         let id = text("jid");
         if !is_name(&id) {
             return Err(ModuleError::failed(format!("`{id}` cannot name a job")));
         }
-        let seconds = request.args.get("seconds").and_then(Value::as_int).unwrap_or(0).unsigned_abs();
+        let seconds =
+            request.args.get("seconds").and_then(Value::as_int).unwrap_or(0).unsigned_abs();
         let args = request.args.get("args").and_then(Value::as_map).cloned().unwrap_or_default();
         let file = host.expand_home(&text("folder")).join(&id);
-        let hashes = CONTENT_ARGUMENTS.iter().filter_map(|name| args.get(*name)?.as_str().map(str::to_owned));
-        let contents =
-            hashes.map(|hash| Ok(Content { data: host.content(&hash)?.into_vec(), hash })).collect::<Result<_, ModuleError>>()?;
-        Ok(Job { id, file, seconds, contents, request: Request { module: text("module"), args, timeout: 0, ..request } })
+        let hashes = CONTENT_ARGUMENTS
+            .iter()
+            .filter_map(|name| args.get(*name)?.as_str().map(str::to_owned));
+        let contents = hashes
+            .map(|hash| Ok(Content { data: host.content(&hash)?.into_vec(), hash }))
+            .collect::<Result<_, ModuleError>>()?;
+        Ok(Job {
+            id,
+            file,
+            seconds,
+            contents,
+            request: Request { module: text("module"), args, timeout: 0, ..request },
+        })
     }
 
-    /// Starts the job in a detached process that outlives this one, and returns its initial status (`ansible_job_id`, `results_file` …).
+    /// Starts the job in a detached process that outlives this one, and returns its initial status
+    /// (`ansible_job_id`, `results_file` …).
     pub fn start(&self) -> Result<Map, ModuleError> {
         let folder = self.file.parent().unwrap_or(Path::new("/"));
-        let refuse =
-            |what: &str, path: &Path, e: &io::Error| ModuleError::failed(format!("cannot {what} {}: {}", path.display(), words_of(e)));
+        let refuse = |what: &str, path: &Path, e: &io::Error| {
+            ModuleError::failed(format!("cannot {what} {}: {}", path.display(), words_of(e)))
+        };
         fs::create_dir_all(folder).map_err(|e| refuse("create", folder, &e))?;
-        fs::set_permissions(folder, Permissions::from_mode(0o700)).map_err(|e| refuse("set the mode of", folder, &e))?;
+        fs::set_permissions(folder, Permissions::from_mode(0o700))
+            .map_err(|e| refuse("set the mode of", folder, &e))?;
         self.write(&self.state(false)).map_err(|e| refuse("write", &self.file, &e))?;
         scope::enter();
         let program = Path::new("/proc/self/exe");
         let mut process = std::process::Command::new(program);
-        process.args(["agent", "--job"]).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
+        process
+            .args(["agent", "--job"])
+            .stdin(Stdio::piped())
+            .stdout(Stdio::null())
+            .stderr(Stdio::null());
         let alone = || rustix::process::setsid().map(drop).map_err(io::Error::from);
         // SAFETY: Only async-signal-safe calls are allowed between fork and exec. The closure makes
         // one plain system call. It is needed because all processes in a session are terminated
@@ -109,7 +131,8 @@ impl Job {
     /// # Errors
     /// Fails if no job can be read.
     pub fn receive(mut from: impl Read) -> io::Result<Job> {
-        messages::read_frame(&mut from)?.ok_or_else(|| io::Error::from(io::ErrorKind::UnexpectedEof))
+        messages::read_frame(&mut from)?
+            .ok_or_else(|| io::Error::from(io::ErrorKind::UnexpectedEof))
     }
 
     /// Locks the job's results file to show that the job is running, for as long as the returned
@@ -149,11 +172,15 @@ impl Job {
     /// Marks the job as failed with `Timeout exceeded` in its results file.
     pub fn give_up(&self) -> io::Result<()> {
         let mut state = self.state(true);
-        state.extend([(Value::from("failed"), Value::from(true)), ("msg".into(), "Timeout exceeded".into())]);
+        state.extend([
+            (Value::from("failed"), Value::from(true)),
+            ("msg".into(), "Timeout exceeded".into()),
+        ]);
         self.write(&state)
     }
 
-    /// Returns the basic fields of the job's status: its id, its results file, `started` and `finished`.
+    /// Returns the basic fields of the job's status: its id, its results file, `started` and
+    /// `finished`.
     fn state(&self, finished: bool) -> Map {
         let mut state = Map::default();
         state.insert("ansible_job_id".into(), self.id.as_str().into());
@@ -163,10 +190,12 @@ impl Job {
         state
     }
 
-    /// Replaces the job's results file with `state` as JSON, atomically since it may be read at any time.
+    /// Replaces the job's results file with `state` as JSON, atomically since it may be read at any
+    /// time.
     fn write(&self, state: &Map) -> io::Result<()> {
         let beside = self.file.with_extension(format!("{}.tmp", std::process::id()));
-        let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&beside)?;
+        let mut file =
+            OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&beside)?;
         file.write_all(Value::from(state.clone()).to_json().to_string().as_bytes())?;
         file.sync_all()?;
         fs::rename(&beside, &self.file)
@@ -191,23 +220,37 @@ impl Host {
         let text = match fs::read_to_string(&file) {
             Ok(text) => text,
             Err(e) if e.kind() == io::ErrorKind::NotFound => return Err(no_job(id)),
-            Err(e) => return Err(ModuleError::failed(format!("cannot read {}: {}", file.display(), words_of(&e)))),
+            Err(e) => {
+                return Err(ModuleError::failed(format!(
+                    "cannot read {}: {}",
+                    file.display(),
+                    words_of(&e)
+                )));
+            }
         };
-        let json: serde_json::Value = serde_json::from_str(&text)
-            .map_err(|e| Failure::new(format!("could not parse job output: {e}")).with("ansible_job_id", id).with("finished", true))?;
+        let json: serde_json::Value = serde_json::from_str(&text).map_err(|e| {
+            Failure::new(format!("could not parse job output: {e}"))
+                .with("ansible_job_id", id)
+                .with("finished", true)
+        })?;
         let mut state = Value::from_json(&json).as_map().cloned().unwrap_or_default();
         state.shift_remove("_changes");
-        let changes = json.get("_changes").cloned().and_then(|changes| serde_json::from_value(changes).ok());
+        let changes =
+            json.get("_changes").cloned().and_then(|changes| serde_json::from_value(changes).ok());
         state.insert("results_file".into(), file.display().to_string().into());
         Ok(Progress { state, changes: changes.unwrap_or_default() })
     }
 
-    /// Returns true if an async job has finished or is still running, and false if it was killed or its file is gone. `began` is the status
-    /// that starting it returned.
+    /// Returns true if an async job has finished or is still running, and false if it was killed or
+    /// its file is gone. `began` is the status that starting it returned.
     pub fn job_goes_on(&self, began: &Map) -> bool {
         let Some(file) = began.get("results_file").and_then(Value::as_str) else { return false };
-        let state: serde_json::Value = fs::read(file).ok().and_then(|text| serde_json::from_slice(&text).ok()).unwrap_or_default();
-        let is_held = |file| rustix::fs::flock(file, FlockOperation::NonBlockingLockShared).is_err();
+        let state: serde_json::Value = fs::read(file)
+            .ok()
+            .and_then(|text| serde_json::from_slice(&text).ok())
+            .unwrap_or_default();
+        let is_held =
+            |file| rustix::fs::flock(file, FlockOperation::NonBlockingLockShared).is_err();
         state["finished"] == true || File::open(file).is_ok_and(is_held)
     }
 
@@ -218,11 +261,16 @@ impl Host {
     /// Fails if the job does not exist or its file cannot be removed.
     pub fn forget_job(&mut self, folder: &str, id: &str) -> Result<PathBuf, ModuleError> {
         let file = self.job_file(folder, id)?;
-        let removed = if self.live { fs::remove_file(&file) } else { fs::symlink_metadata(&file).map(drop) };
+        let removed =
+            if self.live { fs::remove_file(&file) } else { fs::symlink_metadata(&file).map(drop) };
         match removed {
             Ok(()) => Ok(file),
             Err(e) if e.kind() == io::ErrorKind::NotFound => Err(no_job(id)),
-            Err(e) => Err(ModuleError::failed(format!("cannot remove {}: {}", file.display(), words_of(&e)))),
+            Err(e) => Err(ModuleError::failed(format!(
+                "cannot remove {}: {}",
+                file.display(),
+                words_of(&e)
+            ))),
         }
     }
 
@@ -237,6 +285,7 @@ impl Host {
 }
 
 fn no_job(id: &str) -> ModuleError {
-    let failure = Failure::new("could not find job").hint("is it another user's, or another host's? `mode: cleanup` removes it too");
+    let failure = Failure::new("could not find job")
+        .hint("is it another user's, or another host's? `mode: cleanup` removes it too");
     failure.with("ansible_job_id", id).with("started", true).with("finished", true).into()
 }

@@ -17,31 +17,48 @@ const DUMP_MARKERS: [(&str, &str); 4] = [
 const SAMPLE_BYTES: u64 = 4096;
 
 impl Host {
-    /// Fails if an SQL dump is truncated, that is, lacks the closing line that its dump program writes. `unpack` is the command that
-    /// decompresses it to stdout, if it is compressed.
-    pub fn require_whole_dump(&mut self, file: &Path, unpack: Option<&str>) -> Result<(), ModuleError> {
+    /// Fails if an SQL dump is truncated, that is, lacks the closing line that its dump program
+    /// writes. `unpack` is the command that decompresses it to stdout, if it is compressed.
+    pub fn require_whole_dump(
+        &mut self,
+        file: &Path,
+        unpack: Option<&str>,
+    ) -> Result<(), ModuleError> {
         let (first, last) = match unpack {
-            None => head_and_tail(file).map_err(|e| ModuleError::failed(format!("cannot read {}: {e}", file.display())))?,
+            None => head_and_tail(file)
+                .map_err(|e| ModuleError::failed(format!("cannot read {}: {e}", file.display())))?,
             Some(unpack) => {
                 let place = file.display().to_string();
-                let first =
-                    self.query(&Command::new(["sh", "-c", &format!("{unpack} -- \"$0\" | head -c {SAMPLE_BYTES}"), &place]))?.text();
+                let first = self
+                    .query(&Command::new([
+                        "sh",
+                        "-c",
+                        &format!("{unpack} -- \"$0\" | head -c {SAMPLE_BYTES}"),
+                        &place,
+                    ]))?
+                    .text();
                 // A pipeline's status is that of its last command, so capture the decompressor's
                 // separately.
                 let whole = format!(
                     "exec 4>&1; s=$( {{ {{ {unpack} -- \"$0\" 3>&-; echo $? >&3; }} | tail -c {SAMPLE_BYTES} >&4 3>&-; }} 3>&1 ); exit \"$s\""
                 );
                 let output = self.query(&Command::new(["sh", "-c", &whole, &place]))?;
-                (first, output.require(&format!("{place} cannot be unpacked, and nothing of it is read"))?.text())
+                (
+                    first,
+                    output
+                        .require(&format!("{place} cannot be unpacked, and nothing of it is read"))?
+                        .text(),
+                )
             }
         };
         match missing_end(&first, &last) {
             None => Ok(()),
-            Some(end) => {
-                Err(Failure::new(format!("{} is not whole: its last line, `{end}`, is missing, and nothing of it is read", file.display()))
-                    .hint("the dump broke off, or the file was not copied to its end")
-                    .into())
-            }
+            Some(end) => Err(Failure::new(format!(
+                "{} is not whole: its last line, `{end}`, is missing, and nothing of it is read",
+                file.display()
+            ))
+            .hint("the dump broke off, or the file was not copied to its end")
+            .into()),
         }
     }
 }
@@ -49,17 +66,20 @@ impl Host {
 /// Returns the closing line that a dump's head `first` calls for, if its tail `last` lacks it.
 /// Returns `None` for unknown formats.
 fn missing_end(first: &str, last: &str) -> Option<&'static str> {
-    let (_, end) = DUMP_MARKERS.iter().find(|(begin, _)| first.lines().any(|line| line.starts_with(begin)))?;
+    let (_, end) =
+        DUMP_MARKERS.iter().find(|(begin, _)| first.lines().any(|line| line.starts_with(begin)))?;
     (!last.lines().any(|line| line.starts_with(end))).then_some(end)
 }
 
-/// Returns the first and last `SAMPLE_BYTES` bytes of a file as text. Both are empty if it is not a regular
-/// file.
+/// Returns the first and last `SAMPLE_BYTES` bytes of a file as text. Both are empty if it is not a
+/// regular file.
 fn head_and_tail(file: &Path) -> std::io::Result<(String, String)> {
     let mut open = std::fs::File::open(file)?;
     let read = |open: &mut std::fs::File| {
         let mut part = Vec::new();
-        open.take(SAMPLE_BYTES).read_to_end(&mut part).map(|_| String::from_utf8_lossy(&part).into_owned())
+        open.take(SAMPLE_BYTES)
+            .read_to_end(&mut part)
+            .map(|_| String::from_utf8_lossy(&part).into_owned())
     };
     let first = read(&mut open)?;
     let length = open.metadata()?.len();
@@ -84,8 +104,16 @@ mod tests {
         bench.write("whole.sql", &whole);
         bench.write("half.sql", dump(""));
         bench.write("own.sql", &rows);
-        let pack = "cd \"$0\" && gzip -k whole.sql half.sql && head -c 100 whole.sql.gz >cut.sql.gz";
-        assert!(std::process::Command::new("sh").args(["-c", pack]).arg(bench.path("")).status().unwrap().success());
+        let pack =
+            "cd \"$0\" && gzip -k whole.sql half.sql && head -c 100 whole.sql.gz >cut.sql.gz";
+        assert!(
+            std::process::Command::new("sh")
+                .args(["-c", pack])
+                .arg(bench.path(""))
+                .status()
+                .unwrap()
+                .success()
+        );
         for (name, expected) in [
             ("whole.sql", None),
             ("half.sql", Some("is not whole")),
@@ -95,7 +123,8 @@ mod tests {
             ("cut.sql.gz", Some("cannot be unpacked")),
         ] {
             let file = bench.path(name);
-            let said = bench.host.require_whole_dump(&file, name.ends_with(".gz").then_some("gzip -dc"));
+            let said =
+                bench.host.require_whole_dump(&file, name.ends_with(".gz").then_some("gzip -dc"));
             let said = said.err().map(|halt| format!("{halt:?}"));
             assert_eq!(said.is_some(), expected.is_some(), "{name}: {said:?}");
             assert!(said.unwrap_or_default().contains(expected.unwrap_or_default()), "{name}");

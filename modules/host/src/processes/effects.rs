@@ -47,12 +47,15 @@ impl CommandEffects {
     /// name with a variable or `~` could be anything.
     fn write(&mut self, name: &str, folder: &Path) {
         match name {
-            _ if name.contains('$') || name.starts_with('~') || name.contains(GAP) => self.anything = true,
+            _ if name.contains('$') || name.starts_with('~') || name.contains(GAP) => {
+                self.anything = true
+            }
             "/dev/stdout" | "/dev/stderr" | "/dev/null" | "-" => {}
             _ => {
                 // Treat a glob as its parent directory.
-                let known =
-                    Path::new(name).components().take_while(|part| !part.as_os_str().to_string_lossy().contains(['*', '?', '[', '{']));
+                let known = Path::new(name).components().take_while(|part| {
+                    !part.as_os_str().to_string_lossy().contains(['*', '?', '[', '{'])
+                });
                 let mut path = PathBuf::new();
                 for part in folder.join(known.collect::<PathBuf>()).components() {
                     if part == Component::ParentDir { _ = path.pop() } else { path.push(part) }
@@ -82,23 +85,44 @@ use Looks::{Always, As, AsWithout, Scripted, Without};
 
 /// Programs and the conditions under which they are read-only.
 const READ_ONLY_PROGRAMS: &[(&str, Looks)] = &[
-    ("cat, cmp, cut, df, diff, dirname, basename, du, echo, egrep, false, fgrep, file, findmnt, free, getcap, getconf, getenforce", Always),
-    ("getent, grep, groups, head, id, jq, locale, ls, lsattr, lsblk, lscpu, lsmod, lsof, lspci, lsb_release, md5sum, mountpoint", Always),
-    ("netstat, nproc, pgrep, pidof, printenv, printf, ps, pwd, readlink, realpath, sestatus, sha1sum, sha256sum, sha512sum, ss", Always),
-    ("stat, tac, tail, test, [, [[, tr, true, type, uname, uptime, wc, which, whoami, zcat, zgrep, dpkg-query, apt-cache", Always),
+    (
+        "cat, cmp, cut, df, diff, dirname, basename, du, echo, egrep, false, fgrep, file, findmnt, free, getcap, getconf, getenforce",
+        Always,
+    ),
+    (
+        "getent, grep, groups, head, id, jq, locale, ls, lsattr, lsblk, lscpu, lsmod, lsof, lspci, lsb_release, md5sum, mountpoint",
+        Always,
+    ),
+    (
+        "netstat, nproc, pgrep, pidof, printenv, printf, ps, pwd, readlink, realpath, sestatus, sha1sum, sha256sum, sha512sum, ss",
+        Always,
+    ),
+    (
+        "stat, tac, tail, test, [, [[, tr, true, type, uname, uptime, wc, which, whoami, zcat, zgrep, dpkg-query, apt-cache",
+        Always,
+    ),
     ("command", As("-v, -V")),
     (
         "systemctl",
-        As("is-active, is-enabled, is-failed, is-system-running, status, show, cat, list-units, list-unit-files, list-sockets, \
-            list-timers, list-dependencies, get-default"),
+        As(
+            "is-active, is-enabled, is-failed, is-system-running, status, show, cat, list-units, list-unit-files, list-sockets, \
+            list-timers, list-dependencies, get-default",
+        ),
     ),
     ("timedatectl", As("status, show, list-timezones")),
     ("hostnamectl, localectl", As("status")),
-    ("journalctl", Without("--flush, --rotate, --sync, --vacuum-size, --vacuum-time, --vacuum-files, --setup-keys")),
+    (
+        "journalctl",
+        Without(
+            "--flush, --rotate, --sync, --vacuum-size, --vacuum-time, --vacuum-files, --setup-keys",
+        ),
+    ),
     (
         "dpkg",
-        As("-l, -s, -S, -L, -p, -I, -c, --list, --status, --search, --listfiles, --get-selections, --print-architecture, \
-            --print-foreign-architectures, --compare-versions, --info, --contents"),
+        As(
+            "-l, -s, -S, -L, -p, -I, -c, --list, --status, --search, --listfiles, --get-selections, --print-architecture, \
+            --print-foreign-architectures, --compare-versions, --info, --contents",
+        ),
     ),
     ("apt", As("list, show, search, policy")),
     ("apt-mark", As("showhold, showauto, showmanual")),
@@ -106,19 +130,29 @@ const READ_ONLY_PROGRAMS: &[(&str, Looks)] = &[
     ("dnf, yum", As("list, info, repolist, repoquery, search, provides")),
     (
         "docker, podman",
-        As("ps, images, info, version, inspect, logs, port, top, diff, history, container ls, container list, container ps, \
+        As(
+            "ps, images, info, version, inspect, logs, port, top, diff, history, container ls, container list, container ps, \
             container inspect, container logs, image ls, image list, image inspect, network ls, network list, network inspect, volume ls, \
             volume list, volume inspect, compose ps, compose ls, compose config, compose version, compose images, compose logs, node ls, \
             node inspect, node ps, service ls, service ps, service inspect, stack ls, stack ps, stack services, secret ls, secret inspect, \
-            config ls, config inspect, context ls, context show, buildx version, buildx ls, plugin ls, system df"),
+            config ls, config inspect, context ls, context show, buildx version, buildx ls, plugin ls, system df",
+        ),
     ),
     ("docker-compose", As("ps, config, version, images, logs")),
     (
         "kubectl",
-        As("get, describe, version, api-resources, api-versions, cluster-info, explain, logs, top, config view, config current-context, \
-            config get-contexts, auth can-i"),
+        As(
+            "get, describe, version, api-resources, api-versions, cluster-info, explain, logs, top, config view, config current-context, \
+            config get-contexts, auth can-i",
+        ),
     ),
-    ("helm", AsWithout("list, ls, status, version, get, search, show, history, template", "--output-dir")),
+    (
+        "helm",
+        AsWithout(
+            "list, ls, status, version, get, search, show, history, template",
+            "--output-dir",
+        ),
+    ),
     (
         "openssl",
         AsWithout(
@@ -126,8 +160,17 @@ const READ_ONLY_PROGRAMS: &[(&str, Looks)] = &[
             "-out, -CAcreateserial, -sess_out, -keylogfile",
         ),
     ),
-    ("git", AsWithout("rev-parse, log, show, describe, diff, ls-files, ls-remote, ls-tree, cat-file, rev-list, config --get", "--output")),
-    ("ip", As("addr show, address show, link show, route show, route get, rule show, neigh show, -V")),
+    (
+        "git",
+        AsWithout(
+            "rev-parse, log, show, describe, diff, ls-files, ls-remote, ls-tree, cat-file, rev-list, config --get",
+            "--output",
+        ),
+    ),
+    (
+        "ip",
+        As("addr show, address show, link show, route show, route get, rule show, neigh show, -V"),
+    ),
     ("sysctl", Without("-w, -p, --write, --load, --system")),
     ("find", Without("-delete, -exec, -execdir, -ok, -okdir, -fprint, -fprint0, -fprintf, -fls")),
     ("sort", Without("-o, --output")),
@@ -153,8 +196,8 @@ const WRITES_WORKING_DIRECTORY: [&str; 5] = ["curl", "git", "tar", "unzip", "wge
 
 /// Programs that write only to the paths in their arguments.
 const WRITES_NAMED_PATHS: [&str; 21] = [
-    "bunzip2", "bzip2", "cp", "curl", "dd", "git", "gunzip", "gzip", "ln", "mkdir", "mv", "openssl", "sed", "sort", "tar", "tee", "touch",
-    "truncate", "unzip", "wget", "xz",
+    "bunzip2", "bzip2", "cp", "curl", "dd", "git", "gunzip", "gzip", "ln", "mkdir", "mv",
+    "openssl", "sed", "sort", "tar", "tee", "touch", "truncate", "unzip", "wget", "xz",
 ];
 
 /// Programs that create no files, but only remove or modify existing things.
@@ -177,15 +220,23 @@ const CREATES_NOTHING: [&str; 16] = [
     "wait",
 ];
 
-/// Predicts what a `command`, `shell` or `raw` task with these arguments may create. Any other module may create anything.
+/// Predicts what a `command`, `shell` or `raw` task with these arguments may create. Any other
+/// module may create anything.
 pub fn left_by_task(module: &str, args: &Map) -> CommandEffects {
-    let text = |name: &str| args.get(name).map(|value| value.reveal().to_string()).filter(|text| !text.trim().is_empty());
+    let text = |name: &str| {
+        args.get(name)
+            .map(|value| value.reveal().to_string())
+            .filter(|text| !text.trim().is_empty())
+    };
     let written = || text("_raw_params").or_else(|| text("cmd")).unwrap_or_default();
     let folder = PathBuf::from(text("chdir").unwrap_or_default());
     match module {
         "shell" | "raw" => line::left_by(&written(), &folder),
         "command" => {
-            let words = args.get("argv").and_then(Value::as_list).map(|words| words.iter().map(|word| word.reveal().to_string()).collect());
+            let words = args
+                .get("argv")
+                .and_then(Value::as_list)
+                .map(|words| words.iter().map(|word| word.reveal().to_string()).collect());
             words
                 .or_else(|| crate::processes::shell_words::split(&written()).ok())
                 .map_or_else(CommandEffects::anything, |words| left_by(&words, &folder))
@@ -202,7 +253,8 @@ pub fn left_by(words: &[String], folder: &Path) -> CommandEffects {
     if is_read_only(words) {
         return CommandEffects::default();
     }
-    let words: Vec<&str> = words.iter().map(String::as_str).skip_while(|word| is_assignment(word)).collect();
+    let words: Vec<&str> =
+        words.iter().map(String::as_str).skip_while(|word| is_assignment(word)).collect();
     let Some((program, rest)) = words.split_first() else { return CommandEffects::default() };
     let name = program.rsplit('/').next().unwrap_or(program);
     match name {
@@ -210,30 +262,51 @@ pub fn left_by(words: &[String], folder: &Path) -> CommandEffects {
             let valued = if name == "sudo" { "-u, -g, --user, --group" } else { "-n, -c" };
             left_by(&given(rest, valued), folder)
         }
-        "systemctl" | "service" => {
-            CommandEffects { starts: true, paths: BTreeSet::from([PathBuf::from("/etc/systemd/system")]), ..CommandEffects::default() }
-        }
+        "systemctl" | "service" => CommandEffects {
+            starts: true,
+            paths: BTreeSet::from([PathBuf::from("/etc/systemd/system")]),
+            ..CommandEffects::default()
+        },
         "apt-get" | "apt" if matches!(rest, ["update" | "clean" | "autoclean", ..]) => {
-            CommandEffects { paths: ["/var/lib/apt", "/var/cache/apt"].map(PathBuf::from).into(), ..CommandEffects::default() }
+            CommandEffects {
+                paths: ["/var/lib/apt", "/var/cache/apt"].map(PathBuf::from).into(),
+                ..CommandEffects::default()
+            }
         }
         "docker" | "podman" | "nerdctl" => containers::left_by(rest, folder),
-        "kubectl" if !matches!(rest, ["cp", ..]) => CommandEffects { others: true, ..CommandEffects::default() },
+        "kubectl" if !matches!(rest, ["cp", ..]) => {
+            CommandEffects { others: true, ..CommandEffects::default() }
+        }
         _ if CREATES_NOTHING.contains(&name) => CommandEffects::default(),
         // A sed script can write or run anything, and other git subcommands may run hooks.
-        "sed" if rest.iter().any(|word| ["w ", "W ", "e ", "/e"].iter().any(|text| word.contains(text))) => CommandEffects::anything(),
+        "sed"
+            if rest
+                .iter()
+                .any(|word| ["w ", "W ", "e ", "/e"].iter().any(|text| word.contains(text))) =>
+        {
+            CommandEffects::anything()
+        }
         "git" if !matches!(rest, ["clone" | "init" | "fetch", ..]) => CommandEffects::anything(),
         _ if WRITES_NAMED_PATHS.contains(&name) => {
             let mut left = CommandEffects::default();
-            if WRITES_WORKING_DIRECTORY.contains(&name) && (name != "curl" || has_any(rest, "-O, --remote-name, --remote-name-all")) {
+            if WRITES_WORKING_DIRECTORY.contains(&name)
+                && (name != "curl" || has_any(rest, "-O, --remote-name, --remote-name-all"))
+            {
                 left.paths.insert(folder.to_path_buf());
             }
             // The last argument is the destination, unless an option specifies it.
-            let is_last = matches!(name, "cp" | "ln" | "mv") && !has_any(rest, "-t, --target-directory");
-            let named = if is_last { rest.last().map_or(&[][..], std::slice::from_ref) } else { rest };
+            let is_last =
+                matches!(name, "cp" | "ln" | "mv") && !has_any(rest, "-t, --target-directory");
+            let named =
+                if is_last { rest.last().map_or(&[][..], std::slice::from_ref) } else { rest };
             for word in named.iter().filter(|word| !word.contains("://")) {
                 // Handles `-o/x`, `--output=/x`, `of=/x` and `-C /x`.
                 let value = word.split_once('=').map_or(*word, |(_, value)| value);
-                let value = if value.starts_with('-') { value.find('/').map_or("-", |at| &value[at..]) } else { value };
+                let value = if value.starts_with('-') {
+                    value.find('/').map_or("-", |at| &value[at..])
+                } else {
+                    value
+                };
                 left.write(value, folder);
             }
             left
@@ -247,29 +320,40 @@ fn shell_script_of(words: &[String]) -> Option<&str> {
     let [program, option, line, ..] = words else { return None };
     let name = program.rsplit('/').next().unwrap_or(program);
     let is_shell = matches!(name, "sh" | "bash" | "dash" | "ash" | "ksh" | "zsh");
-    (is_shell && option.starts_with('-') && !option.starts_with("--") && option.ends_with('c')).then_some(line)
+    (is_shell && option.starts_with('-') && !option.starts_with("--") && option.ends_with('c'))
+        .then_some(line)
 }
 
 /// Returns true if the command with the argv `words` is known to change nothing.
 fn is_read_only(words: &[String]) -> bool {
-    let words: Vec<&str> = words.iter().map(String::as_str).skip_while(|word| is_assignment(word)).collect();
+    let words: Vec<&str> =
+        words.iter().map(String::as_str).skip_while(|word| is_assignment(word)).collect();
     let Some((program, rest)) = words.split_first() else { return true };
     let name = program.rsplit('/').next().unwrap_or(program);
     // Any program is assumed to be read-only with just `--version` or `--help`.
     if let ["--version" | "--help"] = rest {
         return true;
     }
-    let Some((_, looks)) = READ_ONLY_PROGRAMS.iter().find(|(names, _)| list_contains(names, name)) else { return false };
+    let Some((_, looks)) = READ_ONLY_PROGRAMS.iter().find(|(names, _)| list_contains(names, name))
+    else {
+        return false;
+    };
     match looks {
         Always => true,
         As(beginnings) => starts_with_subcommand(rest, beginnings),
         Without(options) => !has_any(rest, options),
-        AsWithout(beginnings, options) => starts_with_subcommand(rest, beginnings) && !has_any(rest, options),
-        Scripted(options, texts) => !has_any(rest, options) && !rest.iter().any(|word| texts.iter().any(|text| word.contains(text))),
+        AsWithout(beginnings, options) => {
+            starts_with_subcommand(rest, beginnings) && !has_any(rest, options)
+        }
+        Scripted(options, texts) => {
+            !has_any(rest, options)
+                && !rest.iter().any(|word| texts.iter().any(|text| word.contains(text)))
+        }
     }
 }
 
-/// Returns the command that a wrapper such as `sudo` runs, by skipping the wrapper's options. `valued` lists those that take a value.
+/// Returns the command that a wrapper such as `sudo` runs, by skipping the wrapper's options.
+/// `valued` lists those that take a value.
 fn given(words: &[&str], valued: &str) -> Vec<String> {
     let mut left = words;
     while let Some((word, after)) = left.split_first().filter(|(word, _)| word.starts_with('-')) {
@@ -279,11 +363,13 @@ fn given(words: &[&str], valued: &str) -> Vec<String> {
 }
 
 fn is_assignment(word: &str) -> bool {
-    word.split_once('=').is_some_and(|(name, _)| !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_'))
+    word.split_once('=').is_some_and(|(name, _)| {
+        !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+    })
 }
 
-/// Returns true if `words` start with one of the comma-separated subcommands `beginnings`. Options among the words are skipped unless that
-/// subcommand contains one.
+/// Returns true if `words` start with one of the comma-separated subcommands `beginnings`. Options
+/// among the words are skipped unless that subcommand contains one.
 fn starts_with_subcommand(words: &[&str], beginnings: &str) -> bool {
     beginnings.split(", ").any(|beginning| {
         let wanted: Vec<&str> = beginning.split(' ').collect();
@@ -299,8 +385,12 @@ fn starts_with_subcommand(words: &[&str], beginnings: &str) -> bool {
 fn has_any(words: &[&str], options: &str) -> bool {
     let is = |word: &str, option: &str| {
         let short = option.strip_prefix('-').filter(|letter| letter.len() == 1);
-        let among = |letter: &str| word.starts_with('-') && !word.starts_with("--") && word.contains(letter);
-        word == option || word.strip_prefix(option).is_some_and(|rest| rest.starts_with('=')) || short.is_some_and(among)
+        let among = |letter: &str| {
+            word.starts_with('-') && !word.starts_with("--") && word.contains(letter)
+        };
+        word == option
+            || word.strip_prefix(option).is_some_and(|rest| rest.starts_with('='))
+            || short.is_some_and(among)
     };
     words.iter().any(|word| options.split(", ").any(|option| is(word, option)))
 }
@@ -310,7 +400,10 @@ mod tests {
     use super::*;
 
     fn left(line: &str) -> CommandEffects {
-        left_by_task("command", &Map::from_iter([("_raw_params".into(), line.into()), ("chdir".into(), "/srv".into())]))
+        left_by_task(
+            "command",
+            &Map::from_iter([("_raw_params".into(), line.into()), ("chdir".into(), "/srv".into())]),
+        )
     }
 
     #[test]
@@ -349,11 +442,14 @@ mod tests {
             ("cp -t /opt a", "/opt /srv/a"),
         ] {
             let left = left(line);
-            let found: Vec<String> = left.paths.iter().map(|path| path.display().to_string()).collect();
+            let found: Vec<String> =
+                left.paths.iter().map(|path| path.display().to_string()).collect();
             assert!(!left.anything && !left.starts, "{line}");
             assert_eq!(found.join(" "), paths, "{line}");
         }
-        assert!(left("systemctl start nginx").starts && left("systemctl --now enable nginx").starts);
+        assert!(
+            left("systemctl start nginx").starts && left("systemctl --now enable nginx").starts
+        );
     }
 
     #[test]
@@ -376,7 +472,9 @@ mod tests {
 
     #[test]
     fn words_in_a_list() {
-        let argv = |words: &[&str]| Map::from_iter([("argv".into(), Value::list(words.iter().map(Value::str)))]);
+        let argv = |words: &[&str]| {
+            Map::from_iter([("argv".into(), Value::list(words.iter().map(Value::str)))])
+        };
         assert!(left_by_task("command", &argv(&["cat", "/etc/os-release"])).is_nothing());
         assert!(!left_by_task("command", &argv(&["tee", "/etc/os-release"])).is_nothing());
         assert!(left_by_task("script", &argv(&["cat", "/etc/os-release"])).anything);

@@ -15,7 +15,12 @@ use std::path::{Path, PathBuf};
 impl Host {
     /// Returns an environment variable as the task's programs see it.
     pub fn variable(&self, name: &str) -> Option<String> {
-        self.environment.iter().rev().find(|(n, _)| n == name).map(|(_, v)| v.clone()).or_else(|| std::env::var(name).ok())
+        self.environment
+            .iter()
+            .rev()
+            .find(|(n, _)| n == name)
+            .map(|(_, v)| v.clone())
+            .or_else(|| std::env::var(name).ok())
     }
 
     /// Returns the task's environment variables and the home directories of users that this plan
@@ -33,10 +38,16 @@ impl Host {
         let list = self.variable(name).filter(|list| !list.is_empty())?;
         let is_of_task = self.environment.iter().any(|(own, _)| own == name);
         let folder = if is_of_task { Path::new("") } else { &self.start };
-        Some(list.split(':').filter(|path| !path.is_empty()).map(|path| folder.join(self.expand_home(path))).collect())
+        Some(
+            list.split(':')
+                .filter(|path| !path.is_empty())
+                .map(|path| folder.join(self.expand_home(path)))
+                .collect(),
+        )
     }
 
-    /// Returns the state that this plan's overlay predicts for a resource; `None` if it has none, or in an apply.
+    /// Returns the state that this plan's overlay predicts for a resource; `None` if it has none,
+    /// or in an apply.
     pub fn remembered(&mut self, kind: &str, name: &str) -> Option<protocol::value::Value> {
         if self.is_live() { None } else { self.overlay().state(kind, name).cloned() }
     }
@@ -45,19 +56,29 @@ impl Host {
     /// readable.
     pub fn may_read(&self, path: &Path) -> bool {
         use rustix::fs::{Access, AtFlags, CWD, accessat};
-        !matches!(accessat(CWD, path, Access::READ_OK, AtFlags::EACCESS), Err(rustix::io::Errno::ACCESS))
+        !matches!(
+            accessat(CWD, path, Access::READ_OK, AtFlags::EACCESS),
+            Err(rustix::io::Errno::ACCESS)
+        )
     }
 
     /// Expands a leading `~` or `~user` in a path to the home directory.
     pub fn expand_home(&self, path: &str) -> PathBuf {
         let Some(rest) = path.strip_prefix('~') else {
-            return PathBuf::from(std::ffi::OsString::from_vec(protocol::byte_text::restored(path)));
+            return PathBuf::from(std::ffi::OsString::from_vec(protocol::byte_text::restored(
+                path,
+            )));
         };
         let (user, tail) = rest.split_once('/').map_or((rest, None), |(u, t)| (u, Some(t)));
-        let passwd = || crate::formats::passwd::parse_passwd(&std::fs::read_to_string("/etc/passwd").unwrap_or_default());
+        let passwd = || {
+            crate::formats::passwd::parse_passwd(
+                &std::fs::read_to_string("/etc/passwd").unwrap_or_default(),
+            )
+        };
         let home = if user.is_empty() {
             let uid = rustix::process::geteuid().as_raw();
-            self.variable("HOME").or_else(|| passwd().into_iter().find(|u| u.uid == uid).map(|u| u.home))
+            self.variable("HOME")
+                .or_else(|| passwd().into_iter().find(|u| u.uid == uid).map(|u| u.home))
         } else {
             let planned = self.overlay.home_of(user).map(str::to_string);
             planned.or_else(|| passwd().into_iter().find(|u| u.name == user).map(|u| u.home))
@@ -80,7 +101,10 @@ impl Host {
         arguments: &[String],
         cwd: Option<PathBuf>,
     ) -> Result<Option<Output>, ModuleError> {
-        let shown = std::iter::once(name.to_string()).chain(arguments.iter().cloned()).collect::<Vec<_>>().join(" ");
+        let shown = std::iter::once(name.to_string())
+            .chain(arguments.iter().cloned())
+            .collect::<Vec<_>>()
+            .join(" ");
         if !self.is_live() {
             let program = interpreter.first().map_or("sh", String::as_str);
             self.require_startable(&Command { cwd: cwd.clone(), ..Command::new([program]) })?;
@@ -94,7 +118,11 @@ impl Host {
         let folder = PrivateFolder::for_programs()?;
         let file = folder.path().join(Path::new(name).file_name().unwrap_or("script".as_ref()));
         write_program(&file, &content)?;
-        let argv = interpreter.iter().cloned().chain([file.to_string_lossy().into_owned()]).chain(arguments.iter().cloned());
+        let argv = interpreter
+            .iter()
+            .cloned()
+            .chain([file.to_string_lossy().into_owned()])
+            .chain(arguments.iter().cloned());
         self.perform(&Command { cwd, ..Command::new(argv) })
     }
 
@@ -119,7 +147,9 @@ impl Host {
         if !self.is_live() && !steps.is_empty() {
             let path = Path::new(&change.name);
             let makes = match path.is_absolute() {
-                true => PossibleEffects::Paths([self.files().followed(path).unwrap_or_else(|_| path.to_path_buf())].into()),
+                true => PossibleEffects::Paths(
+                    [self.files().followed(path).unwrap_or_else(|_| path.to_path_buf())].into(),
+                ),
                 false => PossibleEffects::Other,
             };
             self.overlay().add_maker(format!("the {} {}", change.kind, change.name), makes);
@@ -142,11 +172,17 @@ impl Host {
     /// Returns the host's UTC offset in minutes and its time zone abbreviation.
     pub fn time_zone(&mut self) -> (i64, String) {
         let zone = std::fs::read_link("/etc/localtime").ok();
-        let utc = zone.as_ref().is_none_or(|z| ["UTC", "Etc/UTC", "UCT", "Universal", "Zulu"].iter().any(|n| z.ends_with(n)));
-        if utc && self.variable("TZ").is_none() && (zone.is_some() || !Path::new("/etc/localtime").exists()) {
+        let utc = zone.as_ref().is_none_or(|z| {
+            ["UTC", "Etc/UTC", "UCT", "Universal", "Zulu"].iter().any(|n| z.ends_with(n))
+        });
+        if utc
+            && self.variable("TZ").is_none()
+            && (zone.is_some() || !Path::new("/etc/localtime").exists())
+        {
             return (0, "UTC".into());
         }
-        let said = self.query(&Command::new(["date", "+%z %Z"])).map(|o| o.text()).unwrap_or_default();
+        let said =
+            self.query(&Command::new(["date", "+%z %Z"])).map(|o| o.text()).unwrap_or_default();
         parse_zone(said.trim()).unwrap_or((0, "UTC".into()))
     }
 }

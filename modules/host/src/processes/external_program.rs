@@ -46,13 +46,22 @@ except Exception as error:
 "#;
 
 /// The usual paths of the Python interpreter.
-const PYTHON_PATHS: [&str; 4] = ["/usr/bin/python3", "/usr/local/bin/python3", "/usr/libexec/platform-python", "/usr/bin/python"];
+const PYTHON_PATHS: [&str; 4] = [
+    "/usr/bin/python3",
+    "/usr/local/bin/python3",
+    "/usr/libexec/platform-python",
+    "/usr/bin/python",
+];
 
 impl Host {
     /// Runs an external module from a temporary directory and returns its output. A plan only
     /// records it and returns `None`, unless the module supports check mode (`aware`) and the plan
     /// has changed nothing yet.
-    pub fn run_program(&mut self, program: &Program<'_>, aware: bool) -> Result<Option<Output>, ModuleError> {
+    pub fn run_program(
+        &mut self,
+        program: &Program<'_>,
+        aware: bool,
+    ) -> Result<Option<Output>, ModuleError> {
         let may_run = self.is_live() || aware && self.overlay().is_pristine();
         if !may_run {
             self.would_run(program.name);
@@ -69,7 +78,12 @@ impl Host {
                 write_program(&folder.path().join("support.zip"), support)?;
                 let start = folder.path().join("start.py");
                 write_program(&start, LAUNCHER_SCRIPT.as_bytes())?;
-                vec![python(program)?, shown(&start), shown(folder.path()), program.package.to_string()]
+                vec![
+                    python(program)?,
+                    shown(&start),
+                    shown(folder.path()),
+                    program.package.to_string(),
+                ]
             }
             None => {
                 let mut argv = interpreter(program)?;
@@ -80,8 +94,8 @@ impl Host {
         self.query(&Command::new(argv)).map(Some)
     }
 
-    /// Records the change that an external module reports. The module was approved as a whole, so the change is not checked. In a plan, the
-    /// module may have created anything.
+    /// Records the change that an external module reports. The module was approved as a whole, so
+    /// the change is not checked. In a plan, the module may have created anything.
     pub fn record_reported(&mut self, module: &str, change: Change) {
         self.record_unchecked(change);
         if !self.is_live() {
@@ -96,27 +110,32 @@ impl Host {
     }
 }
 
-/// Returns the Python interpreter that the user configured, or else the first of the usual paths that exists.
+/// Returns the Python interpreter that the user configured, or else the first of the usual paths
+/// that exists.
 fn python(program: &Program<'_>) -> Result<String, ModuleError> {
     if let Some(python) = program.python {
         return Ok(python.to_string());
     }
     let found = PYTHON_PATHS.iter().find(|path| Path::new(path).exists());
     found.map(ToString::to_string).ok_or_else(|| {
-        Failure::new(format!("the module `{}` is written in Python, which this host has not", program.name))
-            .hint("install python3 there, or say where it is with `ansible_python_interpreter`")
-            .into()
+        Failure::new(format!(
+            "the module `{}` is written in Python, which this host has not",
+            program.name
+        ))
+        .hint("install python3 there, or say where it is with `ansible_python_interpreter`")
+        .into()
     })
 }
 
-/// Returns the interpreter and its arguments from the program's shebang line, with any Python replaced by the host's. Empty if there is no
-/// shebang.
+/// Returns the interpreter and its arguments from the program's shebang line, with any Python
+/// replaced by the host's. Empty if there is no shebang.
 fn interpreter(program: &Program<'_>) -> Result<Vec<String>, ModuleError> {
     let line = program.source.split(|byte| *byte == b'\n').next().unwrap_or_default();
     let line = String::from_utf8_lossy(line);
     let Some(words) = line.strip_prefix("#!") else { return Ok(Vec::new()) };
     let mut words: Vec<String> = words.split_whitespace().map(str::to_string).collect();
-    let is_python = |word: &String| word.rsplit('/').next().is_some_and(|name| name.starts_with("python"));
+    let is_python =
+        |word: &String| word.rsplit('/').next().is_some_and(|name| name.starts_with("python"));
     if let Some(at) = words.iter().position(is_python) {
         words.drain(..at);
         words[0] = python(program)?;

@@ -1,5 +1,5 @@
-//! Estimates what the output of a command line depends on, from its words. A plan that runs a command uses this to decide whether the apply
-//! will get the same output.
+//! Estimates what the output of a command line depends on, from its words. A plan that runs a
+//! command uses this to decide whether the apply will get the same output.
 
 use crate::Host;
 use crate::formats::command_line::{is_volatile, program_name, words};
@@ -12,11 +12,26 @@ use std::path::{Path, PathBuf};
 /// Programs that report on the system, with the kinds of planned changes that affect their output.
 const SYSTEM_QUERIES: [(&[&str], &[&str]); 5] = [
     (
-        &["apk", "apt", "apt-cache", "apt-mark", "dnf", "dpkg", "dpkg-query", "pacman", "rpm", "yum", "zypper"],
+        &[
+            "apk",
+            "apt",
+            "apt-cache",
+            "apt-mark",
+            "dnf",
+            "dpkg",
+            "dpkg-query",
+            "pacman",
+            "rpm",
+            "yum",
+            "zypper",
+        ],
         &["package", "package lists"],
     ),
     (&["netstat", "pgrep", "pidof", "ps", "service", "ss", "systemctl"], &["package", "unit"]),
-    (&["/etc/group", "/etc/passwd", "/etc/shadow", "chage", "getent", "groups", "id"], &["user", "group", "package"]),
+    (
+        &["/etc/group", "/etc/passwd", "/etc/shadow", "chage", "getent", "groups", "id"],
+        &["user", "group", "package"],
+    ),
     (&["/proc/mounts", "findmnt", "lsblk", "mount", "mountpoint"], &["mount"]),
     (&["hostname", "hostnamectl"], &["hostname"]),
 ];
@@ -26,7 +41,8 @@ impl Host {
     /// after the changes in `plan`.
     pub fn may_answer_differently(&self, plan: &Overlay, line: &str, args: &Map) -> bool {
         let directory = args.get("chdir").map(|directory| self.expand_home(&directory.to_string()));
-        let search_path: Vec<PathBuf> = self.variable("PATH").unwrap_or_default().split(':').map(PathBuf::from).collect();
+        let search_path: Vec<PathBuf> =
+            self.variable("PATH").unwrap_or_default().split(':').map(PathBuf::from).collect();
         let is_planned_program = |name: &str| {
             let is_missing = || !search_path.iter().any(|directory| directory.join(name).exists());
             search_path.iter().any(|directory| plan.nodes.contains_key(&directory.join(name)))
@@ -35,12 +51,21 @@ impl Host {
         let is_affected = |word: &str| {
             let name = program_name(word);
             let asks_system = |(programs, kinds): &(&[&str], &[&str])| {
-                programs.contains(&name) && kinds.iter().any(|kind| plan.states_of(kind).next().is_some())
+                programs.contains(&name)
+                    && kinds.iter().any(|kind| plan.states_of(kind).next().is_some())
             };
-            let path = if word.starts_with(['/', '~']) { Some(self.expand_home(word)) } else { directory.as_ref().map(|d| d.join(word)) };
+            let path = if word.starts_with(['/', '~']) {
+                Some(self.expand_home(word))
+            } else {
+                directory.as_ref().map(|d| d.join(word))
+            };
             SYSTEM_QUERIES.iter().any(asks_system)
-                || path.is_some_and(|path| is_affected_path(plan, &path, word != "/" || line.contains("find")))
-                || !word.contains('/') && (is_planned_program(word) || plan.states.keys().any(|(_, planned)| planned == word))
+                || path.is_some_and(|path| {
+                    is_affected_path(plan, &path, word != "/" || line.contains("find"))
+                })
+                || !word.contains('/')
+                    && (is_planned_program(word)
+                        || plan.states.keys().any(|(_, planned)| planned == word))
         };
         is_volatile(line) || words(line).any(is_affected) || plan.ran_same_program(line)
     }
@@ -61,12 +86,28 @@ impl Host {
 /// Returns true if a plan changes a path or may create it. If `recursive` is true, changes below it
 /// count too. A glob is treated as its parent directory.
 fn is_affected_path(plan: &Overlay, path: &Path, recursive: bool) -> bool {
-    let path: PathBuf = path.components().take_while(|part| !part.as_os_str().to_string_lossy().contains(['*', '?', '['])).collect();
+    let path: PathBuf = path
+        .components()
+        .take_while(|part| !part.as_os_str().to_string_lossy().contains(['*', '?', '[']))
+        .collect();
     // The overlay is keyed by resolved paths.
-    let path = path.ancestors().find_map(|known| Some(known.canonicalize().ok()?.join(path.strip_prefix(known).ok()?))).unwrap_or(path);
-    let has_changes_below = || plan.nodes.range(path.clone()..).next().is_some_and(|(changed, _)| changed.starts_with(&path));
-    let may_be_created =
-        || if path.is_dir() { plan.maker_of_entries(&path).is_some() } else { !path.exists() && plan.plausible_maker_of(&path).is_some() };
+    let path = path
+        .ancestors()
+        .find_map(|known| Some(known.canonicalize().ok()?.join(path.strip_prefix(known).ok()?)))
+        .unwrap_or(path);
+    let has_changes_below = || {
+        plan.nodes
+            .range(path.clone()..)
+            .next()
+            .is_some_and(|(changed, _)| changed.starts_with(&path))
+    };
+    let may_be_created = || {
+        if path.is_dir() {
+            plan.maker_of_entries(&path).is_some()
+        } else {
+            !path.exists() && plan.plausible_maker_of(&path).is_some()
+        }
+    };
     plan.open.contains_key(&path)
         || path.ancestors().any(|above| matches!(plan.nodes.get(above), Some(None)))
         || recursive && (has_changes_below() || may_be_created())

@@ -61,14 +61,22 @@ impl Host {
     /// # Errors
     /// Fails if the program cannot be started, or a prompt appears more often than it has
     /// responses.
-    pub fn converse(&mut self, command: &Command, dialogue: &Dialogue) -> Result<Option<Ended>, ModuleError> {
+    pub fn converse(
+        &mut self,
+        command: &Command,
+        dialogue: &Dialogue,
+    ) -> Result<Option<Ended>, ModuleError> {
         self.record(Change::new(Action::Run, "command", command.line()));
         if !self.is_live() {
             self.overlay().add_maker(format!("`{}`", command.line()), PossibleEffects::Anything);
             return Ok(None);
         }
         self.require_approval()?;
-        let around = Surroundings { environment: &self.environment, deadline: self.deadline, children: &self.children };
+        let around = Surroundings {
+            environment: &self.environment,
+            deadline: self.deadline,
+            children: &self.children,
+        };
         let talked = run_on_terminal(command, dialogue, &around).map(Some);
         self.take_back_unbegun(&talked);
         talked
@@ -76,8 +84,13 @@ impl Host {
 }
 
 /// Starts a command on a new pseudo-terminal and answers its prompts until it exits or times out.
-fn run_on_terminal(command: &Command, dialogue: &Dialogue, around: &Surroundings<'_>) -> Result<Ended, ModuleError> {
-    let (ours, theirs) = open_terminal(dialogue.echo).map_err(|e| ModuleError::failed(format!("cannot open a terminal: {e}")))?;
+fn run_on_terminal(
+    command: &Command,
+    dialogue: &Dialogue,
+    around: &Surroundings<'_>,
+) -> Result<Ended, ModuleError> {
+    let (ours, theirs) = open_terminal(dialogue.echo)
+        .map_err(|e| ModuleError::failed(format!("cannot open a terminal: {e}")))?;
     let mut child = spawn(command, around, Some(&theirs))?;
     drop(theirs);
     let talked = answer_prompts(&mut child, dialogue, around, File::from(ours));
@@ -88,7 +101,10 @@ fn run_on_terminal(command: &Command, dialogue: &Dialogue, around: &Surroundings
     }
     *around.children.running() = None;
     if around.children.are_ended() {
-        return Err(ModuleError::failed(format!("`{}` was ended because the connection to this host ended", command.line())));
+        return Err(ModuleError::failed(format!(
+            "`{}` was ended because the connection to this host ended",
+            command.line()
+        )));
     }
     talked
 }
@@ -110,8 +126,15 @@ fn open_terminal(echo: bool) -> rustix::io::Result<(OwnedFd, OwnedFd)> {
 
 /// Reads the child's output from the terminal master `ours` and answers its prompts until it exits,
 /// killing it on timeout. Fails if a prompt has no response left.
-fn answer_prompts(child: &mut Child, dialogue: &Dialogue, around: &Surroundings<'_>, mut ours: File) -> Result<Ended, ModuleError> {
-    let broken = |e: std::io::Error| ModuleError::failed(format!("cannot talk to the program: {}", words_of(&e)));
+fn answer_prompts(
+    child: &mut Child,
+    dialogue: &Dialogue,
+    around: &Surroundings<'_>,
+    mut ours: File,
+) -> Result<Ended, ModuleError> {
+    let broken = |e: std::io::Error| {
+        ModuleError::failed(format!("cannot talk to the program: {}", words_of(&e)))
+    };
     let said = spawn_reader(ours.try_clone().map_err(broken)?);
     let mut asked = vec![0; dialogue.questions.len()];
     let (mut all, mut pending) = (Vec::new(), Vec::new());
@@ -121,13 +144,21 @@ fn answer_prompts(child: &mut Child, dialogue: &Dialogue, around: &Surroundings<
         if let Some((number, end)) = question(dialogue, &pending) {
             pending = end;
             let question = &dialogue.questions[number];
-            let next = if question.always { question.answers.first() } else { question.answers.get(asked[number]) };
+            let next = if question.always {
+                question.answers.first()
+            } else {
+                question.answers.get(asked[number])
+            };
             asked[number] += 1;
             let Some(next) = next else {
                 let output = String::from_utf8_lossy(&all).into_owned();
-                return Err(ModuleError::failed(format!("No remaining responses for '{}', output was '{output}'", question.shown)));
+                return Err(ModuleError::failed(format!(
+                    "No remaining responses for '{}', output was '{output}'",
+                    question.shown
+                )));
             };
-            ours.write_all(format!("{}\n", next.trim_end_matches('\n')).as_bytes()).map_err(broken)?;
+            ours.write_all(format!("{}\n", next.trim_end_matches('\n')).as_bytes())
+                .map_err(broken)?;
             until = patience();
             continue;
         }
@@ -157,7 +188,8 @@ fn answer_prompts(child: &mut Child, dialogue: &Dialogue, around: &Surroundings<
     Ok(Ended { output: Output { code, stdout: all, ..Output::default() }, late })
 }
 
-/// Waits for the child to exit, killing it at `until` or the task's deadline. Returns its status and whether it timed out.
+/// Waits for the child to exit, killing it at `until` or the task's deadline. Returns its status
+/// and whether it timed out.
 fn wait_for_exit(
     child: &mut Child,
     until: Option<Instant>,
@@ -168,7 +200,8 @@ fn wait_for_exit(
         if let Some(status) = child.try_wait()? {
             return Ok((status, late));
         }
-        if !late && [until, around.deadline].into_iter().flatten().any(|end| Instant::now() >= end) {
+        if !late && [until, around.deadline].into_iter().flatten().any(|end| Instant::now() >= end)
+        {
             around.children.signal(rustix::process::Signal::KILL);
             late = true;
         }
@@ -176,7 +209,8 @@ fn wait_for_exit(
     }
 }
 
-/// Finds the earliest prompt in the pending output. Returns its index in `dialogue.questions` and the output that follows it.
+/// Finds the earliest prompt in the pending output. Returns its index in `dialogue.questions` and
+/// the output that follows it.
 fn question(dialogue: &Dialogue, pending: &[u8]) -> Option<(usize, Vec<u8>)> {
     let text = encoding::lossless(&pending[pending.len().saturating_sub(SEARCH_WINDOW_BYTES)..]);
     let found = dialogue.questions.iter().enumerate().filter_map(|(number, question)| {
@@ -187,7 +221,8 @@ fn question(dialogue: &Dialogue, pending: &[u8]) -> Option<(usize, Vec<u8>)> {
     Some((number, encoding::restored(&text[end..])))
 }
 
-/// Starts a thread that sends the terminal's output to the returned channel until the last program has closed it.
+/// Starts a thread that sends the terminal's output to the returned channel until the last program
+/// has closed it.
 fn spawn_reader(mut ours: File) -> Receiver<Vec<u8>> {
     let (sender, said) = channel();
     std::thread::spawn(move || {

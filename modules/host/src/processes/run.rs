@@ -28,20 +28,30 @@ impl Host {
     pub fn query_once(&mut self, command: &Command) -> Result<Output, ModuleError> {
         let remembers = !self.live;
         self.answers.retain(|answer| answer.since.elapsed() < TRUE_FOR);
-        let is_same = |answer: &&Answer| answer.command == *command && answer.environment == self.environment;
+        let is_same =
+            |answer: &&Answer| answer.command == *command && answer.environment == self.environment;
         if let Some(known) = self.answers.iter().find(is_same).filter(|_| remembers) {
             return Ok(known.output.clone());
         }
         let output = self.run(command)?;
         if remembers {
             let (command, environment) = (command.clone(), self.environment.clone());
-            self.answers.push(Answer { command, environment, since: Instant::now(), output: output.clone() });
+            self.answers.push(Answer {
+                command,
+                environment,
+                since: Instant::now(),
+                output: output.clone(),
+            });
         }
         Ok(output)
     }
 
     fn surroundings(&self) -> Surroundings<'_> {
-        Surroundings { environment: &self.environment, deadline: self.deadline, children: &self.children }
+        Surroundings {
+            environment: &self.environment,
+            deadline: self.deadline,
+            children: &self.children,
+        }
     }
 
     fn run(&mut self, command: &Command) -> Result<Output, ModuleError> {
@@ -49,12 +59,18 @@ impl Host {
         if let Some(folder) = command.cwd.as_ref().filter(|folder| !self.live && !folder.is_dir())
             && self.files().stat_followed(folder)?.is_some()
         {
-            return Err(ModuleError::Unknown(format!("the folder {} is still to be made", folder.display())));
+            return Err(ModuleError::Unknown(format!(
+                "the folder {} is still to be made",
+                folder.display()
+            )));
         }
         let output = crate::command::run(command, &self.surroundings())?;
         if output.cut {
             let program = command.argv.first().map_or("", String::as_str);
-            self.warn(format!("`{program}` printed more than {} MiB: the rest is not returned", crate::command::KEPT >> 20));
+            self.warn(format!(
+                "`{program}` printed more than {} MiB: the rest is not returned",
+                crate::command::KEPT >> 20
+            ));
         }
         Ok(output)
     }
@@ -83,16 +99,25 @@ impl Host {
     /// In a plan, fails as the apply would if the program or its working directory is missing and
     /// no earlier task may create it.
     pub(crate) fn require_startable(&mut self, command: &Command) -> Result<(), ModuleError> {
-        let Some(program) = command.argv.first().filter(|_| !self.supposes()) else { return Ok(()) };
+        let Some(program) = command.argv.first().filter(|_| !self.supposes()) else {
+            return Ok(());
+        };
         let is_folder = |stat: Stat| stat.kind == FileKind::Directory;
         let lacks_folder = match &command.cwd {
-            Some(folder) => self.files().stat_followed(folder).is_ok_and(|found| !found.is_some_and(is_folder)),
+            Some(folder) => {
+                self.files().stat_followed(folder).is_ok_and(|found| !found.is_some_and(is_folder))
+            }
             None => false,
         };
         if !lacks_folder && !self.lacks_program(program, command.cwd.as_deref()) {
             return Ok(());
         }
-        Err(crate::command::cannot_start(command, &self.surroundings(), program, &std::io::ErrorKind::NotFound.into()))
+        Err(crate::command::cannot_start(
+            command,
+            &self.surroundings(),
+            program,
+            &std::io::ErrorKind::NotFound.into(),
+        ))
     }
 
     /// In a plan, returns true if a program is certain to be missing.
@@ -102,37 +127,60 @@ impl Host {
             return matches!(self.files().stat_followed(&path), Ok(None));
         }
         // Also check the overlay, because programs that the plan installs are not on disk yet.
-        let folders: Vec<PathBuf> = self.variable("PATH").unwrap_or_default().split(':').map(PathBuf::from).collect();
+        let folders: Vec<PathBuf> =
+            self.variable("PATH").unwrap_or_default().split(':').map(PathBuf::from).collect();
         !self.has_program(program)
             && self.may_still_come(HostObject::Program(program)).is_none()
-            && folders.iter().all(|folder| matches!(self.files().stat_followed(&folder.join(program)), Ok(None)))
+            && folders
+                .iter()
+                .all(|folder| matches!(self.files().stat_followed(&folder.join(program)), Ok(None)))
     }
 
-    /// Records in the overlay what a command that the plan does not run may create, so that later tasks treat that as unknown.
+    /// Records in the overlay what a command that the plan does not run may create, so that later
+    /// tasks treat that as unknown.
     fn note_possible_effects(&mut self, command: &Command) {
-        let folder = command.cwd.clone().or_else(|| std::env::current_dir().ok()).unwrap_or_else(|| "/".into());
+        let folder = command
+            .cwd
+            .clone()
+            .or_else(|| std::env::current_dir().ok())
+            .unwrap_or_else(|| "/".into());
         let left = crate::processes::effects::left_by(&command.argv, &folder);
-        let paths: std::collections::BTreeSet<PathBuf> =
-            left.paths.into_iter().map(|path| self.files().followed(&path).unwrap_or(path)).collect();
+        let paths: std::collections::BTreeSet<PathBuf> = left
+            .paths
+            .into_iter()
+            .map(|path| self.files().followed(&path).unwrap_or(path))
+            .collect();
         let line = command.line();
         let what = format!("`{line}`");
         self.overlay.may_stop_units(&line, &what);
         // Some of the paths in these programs' arguments are only read.
-        if !words(&line).any(|word| matches!(word, "git" | "ln" | "openssl" | "tar" | "touch" | "unzip")) {
+        if !words(&line)
+            .any(|word| matches!(word, "git" | "ln" | "openssl" | "tar" | "touch" | "unzip"))
+        {
             for path in &paths {
-                if self.files().look(path).is_ok_and(|stat| stat.is_some_and(|stat| stat.kind == FileKind::File)) {
+                if self
+                    .files()
+                    .look(path)
+                    .is_ok_and(|stat| stat.is_some_and(|stat| stat.kind == FileKind::File))
+                {
                     self.overlay.open.insert(path.clone(), what.clone());
                 }
             }
         }
-        let line = command.cwd.iter().fold(line, |line, directory| format!("{line} {}", directory.display()));
+        let line = command
+            .cwd
+            .iter()
+            .fold(line, |line, directory| format!("{line} {}", directory.display()));
         let makes = [
             (left.anything, PossibleEffects::Anything),
             (left.starts && !left.anything, PossibleEffects::Started),
             (left.others && !left.anything, PossibleEffects::Other),
             (!paths.is_empty() && !left.anything, PossibleEffects::Paths(paths)),
         ];
-        makes.into_iter().filter(|(may, _)| *may).for_each(|(_, makes)| self.overlay.add_command(what.clone(), line.clone(), makes));
+        makes
+            .into_iter()
+            .filter(|(may, _)| *may)
+            .for_each(|(_, makes)| self.overlay.add_command(what.clone(), line.clone(), makes));
     }
 
     /// Removes the last recorded change if `done` shows that its command could not be started.
@@ -195,7 +243,11 @@ mod tests {
         };
         assert_eq!([asked(false), asked(false)], ["1", "1"]);
         assert_eq!([asked(true), asked(true)], ["2", "3"]);
-        assert_eq!([asked(false), asked(false)], ["4", "4"], "what an apply has done since may show");
+        assert_eq!(
+            [asked(false), asked(false)],
+            ["4", "4"],
+            "what an apply has done since may show"
+        );
     }
 
     #[test]
@@ -214,7 +266,8 @@ mod tests {
     fn a_plan_refuses_what_cannot_even_start() {
         let mut bench = crate::test_support::TestHost::new();
         let folder = bench.dir.path().to_path_buf();
-        let in_folder = |name: &str| Command { cwd: Some(folder.join(name)), ..Command::new(["true"]) };
+        let in_folder =
+            |name: &str| Command { cwd: Some(folder.join(name)), ..Command::new(["true"]) };
         let tool = |name: &str| Command::new([folder.join(name).to_string_lossy().into_owned()]);
         let host = &mut bench.host;
         let refused = |host: &mut Host, command: &Command| {

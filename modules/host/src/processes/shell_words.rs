@@ -19,7 +19,9 @@ pub fn split(line: &str) -> Result<Vec<String>, String> {
                 let word = word.get_or_insert_default();
                 double_quoted(&mut chars, word)?;
             }
-            '\\' => word.get_or_insert_default().push(chars.next().ok_or("a backslash stands at its end")?),
+            '\\' => word
+                .get_or_insert_default()
+                .push(chars.next().ok_or("a backslash stands at its end")?),
             c if c.is_whitespace() => words.extend(word.take()),
             c => word.get_or_insert_default().push(c),
         }

@@ -50,7 +50,8 @@ impl Host {
         }
     }
 
-    /// Sleeps for `time` in an apply, and returns at once in a plan. Fails if the task's timeout expires.
+    /// Sleeps for `time` in an apply, and returns at once in a plan. Fails if the task's timeout
+    /// expires.
     pub fn rest(&mut self, time: Duration) -> Result<(), ModuleError> {
         if self.is_live() { self.pause(time) } else { Ok(()) }
     }
@@ -65,13 +66,21 @@ impl Host {
     /// # Errors
     /// Fails if the name does not resolve.
     pub fn addresses_of(&mut self, name: &str) -> Result<Vec<std::net::IpAddr>, ModuleError> {
-        let found = (name, 0).to_socket_addrs().map_err(|e| ModuleError::failed(format!("cannot find the address of {name}: {e}")))?;
+        let found = (name, 0)
+            .to_socket_addrs()
+            .map_err(|e| ModuleError::failed(format!("cannot find the address of {name}: {e}")))?;
         Ok(found.map(|address| address.ip().to_canonical()).collect())
     }
 
     /// Connects over TCP and reads what the server sends unprompted, until `enough` accepts it, the
     /// connection closes or `timeout` expires. Returns `None` if it cannot connect.
-    pub fn hear(&mut self, address: &str, port: u16, timeout: Duration, mut enough: impl FnMut(&[u8]) -> bool) -> Option<Vec<u8>> {
+    pub fn hear(
+        &mut self,
+        address: &str,
+        port: u16,
+        timeout: Duration,
+        mut enough: impl FnMut(&[u8]) -> bool,
+    ) -> Option<Vec<u8>> {
         let end = Instant::now() + timeout;
         let mut stream = connect(address, port, timeout)?;
         let mut heard = Vec::new();
@@ -89,9 +98,14 @@ impl Host {
         Some(heard)
     }
 
-    /// Sends a line to a Unix socket and returns the reply, read until the peer closes. It also runs in plans, where callers may send only
-    /// read-only queries.
-    pub fn ask_socket(&mut self, socket: &Path, line: &str, timeout: Duration) -> std::io::Result<String> {
+    /// Sends a line to a Unix socket and returns the reply, read until the peer closes. It also
+    /// runs in plans, where callers may send only read-only queries.
+    pub fn ask_socket(
+        &mut self,
+        socket: &Path,
+        line: &str,
+        timeout: Duration,
+    ) -> std::io::Result<String> {
         let mut stream = UnixStream::connect(socket)?;
         stream.set_read_timeout(Some(timeout))?;
         stream.write_all(format!("{line}\n").as_bytes())?;
@@ -103,5 +117,8 @@ impl Host {
 
 fn connect(address: &str, port: u16, timeout: Duration) -> Option<TcpStream> {
     let timeout = timeout.max(Duration::from_millis(1));
-    (address, port).to_socket_addrs().ok()?.find_map(|address| TcpStream::connect_timeout(&address, timeout).ok())
+    (address, port)
+        .to_socket_addrs()
+        .ok()?
+        .find_map(|address| TcpStream::connect_timeout(&address, timeout).ok())
 }

@@ -81,7 +81,10 @@ impl Host {
     pub(crate) fn watch(&mut self, change: &Change) {
         if !self.is_live() {
             // A plan reports this at its end, once all rules are known.
-            self.current.get_mut::<Access>().into_iter().for_each(|access| access.changed |= turns_on(change).is_some());
+            self.current
+                .get_mut::<Access>()
+                .into_iter()
+                .for_each(|access| access.changed |= turns_on(change).is_some());
             return;
         }
         if self.current.get::<Access>().is_none() || !decides(change) {
@@ -91,24 +94,40 @@ impl Host {
         let Some(mut access) = self.current.take::<Access>() else { return };
         access.changed = true;
         if let Err(ModuleError::Failed(failure)) = self.back_up_for_run(&access.id, change) {
-            self.warn(format!("should this shut everybody out, it cannot be put back: {}", failure.message));
+            self.warn(format!(
+                "should this shut everybody out, it cannot be put back: {}",
+                failure.message
+            ));
         }
         self.current.set(access);
     }
 
-    /// Snapshots the login configuration before the first command of a module run, for `take_access` to compare afterwards.
+    /// Snapshots the login configuration before the first command of a module run, for
+    /// `take_access` to compare afterwards.
     pub(crate) fn watch_program(&mut self) {
         if self.current.get::<Access>().is_none_or(|access| access.before.is_some()) {
             return;
         }
         let Some(login) = login() else { return };
         let before = self.login_state(login);
-        self.current.get_mut::<Access>().into_iter().for_each(|access| access.before = Some(before.clone()));
+        self.current
+            .get_mut::<Access>()
+            .into_iter()
+            .for_each(|access| access.before = Some(before.clone()));
     }
 
     fn login_state(&mut self, login: &Login) -> LoginState {
-        let last = LAST_LOGIN_STATE.lock().unwrap_or_else(PoisonError::into_inner).take().unwrap_or_default();
-        let entrance = Entrance { user: &login.user, home: Path::new(&login.home), shell: Path::new(&login.shell), port: login.port };
+        let last = LAST_LOGIN_STATE
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .take()
+            .unwrap_or_default();
+        let entrance = Entrance {
+            user: &login.user,
+            home: Path::new(&login.home),
+            shell: Path::new(&login.shell),
+            port: login.port,
+        };
         let now = LoginState::read(self, &entrance, &last);
         *LAST_LOGIN_STATE.lock().unwrap_or_else(PoisonError::into_inner) = Some(now.clone());
         now
@@ -127,33 +146,46 @@ impl Host {
         if !before.differs(&now) {
             return access.changed;
         }
-        let kept = self.add_rollback_steps(&access.id, |_, folder, puts| before.keep(&now, folder, puts));
+        let kept =
+            self.add_rollback_steps(&access.id, |_, folder, puts| before.keep(&now, folder, puts));
         if let Err(ModuleError::Failed(failure)) = kept {
-            self.warn(format!("should this shut everybody out, it cannot be put back: {}", failure.message));
+            self.warn(format!(
+                "should this shut everybody out, it cannot be put back: {}",
+                failure.message
+            ));
         }
         true
     }
 
-    /// Lets `add` append rollback steps for the run `id`, rewrites the rollback script, and starts the watchdog that runs it if the
-    /// connection is lost.
+    /// Lets `add` append rollback steps for the run `id`, rewrites the rollback script, and starts
+    /// the watchdog that runs it if the connection is lost.
     fn add_rollback_steps(
         &mut self,
         id: &str,
         add: impl FnOnce(&mut Host, &Path, &mut Vec<Put>) -> Result<(), ModuleError>,
     ) -> Result<(), ModuleError> {
-        let folder = folder(id).ok_or_else(|| ModuleError::failed("there is no home folder to keep anything in"))?;
-        let refuse = |e: std::io::Error| ModuleError::failed(format!("{}: {}", folder.display(), super::words_of(&e)));
+        let folder = folder(id)
+            .ok_or_else(|| ModuleError::failed("there is no home folder to keep anything in"))?;
+        let refuse = |e: std::io::Error| {
+            ModuleError::failed(format!("{}: {}", folder.display(), super::words_of(&e)))
+        };
         mark_changed(&folder).map_err(refuse)?;
-        let mut puts: Vec<Put> = store::read(&folder.join("puts.json")).map_err(ModuleError::failed)?;
+        let mut puts: Vec<Put> =
+            store::read(&folder.join("puts.json")).map_err(ModuleError::failed)?;
         let known = puts.len();
         add(self, &folder, &mut puts)?;
         if puts.len() > known {
             write_rollback(&folder, &puts, &folder).map_err(refuse)?;
         }
         for lockout in Lockout::ALL {
-            let causes: Vec<Put> = puts.iter().filter(|put| lockout.may_be_caused_by(put)).cloned().collect();
-            if let Some(partial) = super::folder(&lockout.rollback_id(id)).filter(|_| !causes.is_empty()) {
-                mark_changed(&partial).and_then(|()| write_rollback(&partial, &causes, &folder)).map_err(refuse)?;
+            let causes: Vec<Put> =
+                puts.iter().filter(|put| lockout.may_be_caused_by(put)).cloned().collect();
+            if let Some(partial) =
+                super::folder(&lockout.rollback_id(id)).filter(|_| !causes.is_empty())
+            {
+                mark_changed(&partial)
+                    .and_then(|()| write_rollback(&partial, &causes, &folder))
+                    .map_err(refuse)?;
             }
         }
         stand_by(id);
@@ -169,7 +201,12 @@ impl Host {
     /// Backs up what a change replaces in `folder`, and appends its undo command to `puts`. For a
     /// command, only the firewall that it touches is saved. Also records any firewall that the
     /// change enables.
-    fn keep_change(&mut self, change: &Change, folder: &Path, puts: &mut Vec<Put>) -> Result<(), ModuleError> {
+    fn keep_change(
+        &mut self,
+        change: &Change,
+        folder: &Path,
+        puts: &mut Vec<Put>,
+    ) -> Result<(), ModuleError> {
         let what = format!("{} {}", change.kind, change.name);
         match change.kind.as_str() {
             // The command's other effects are unknown, and running it again would not undo them.
@@ -180,18 +217,24 @@ impl Host {
                     puts.push(Put { turn: Turn::Firewall, line, what });
                 }
             }
-            "user" => puts.extend(self.keep_account(&change.name)?.map(|line| Put { turn: Turn::System, line, what })),
+            "user" => puts.extend(self.keep_account(&change.name)?.map(|line| Put {
+                turn: Turn::System,
+                line,
+                what,
+            })),
             _ => self.keep(change, folder, puts)?,
         }
         if let Some(backend) = turns_on(change) {
             let mark = folder.join("turned-on");
-            fs::write(&mark, backend.name()).map_err(|e| ModuleError::failed(format!("{}: {}", mark.display(), super::words_of(&e))))?;
+            fs::write(&mark, backend.name()).map_err(|e| {
+                ModuleError::failed(format!("{}: {}", mark.display(), super::words_of(&e)))
+            })?;
         }
         Ok(())
     }
 
-    /// Returns the shell command that restores a user account to its current state, recreating it if need be; `None` if there is no such
-    /// user.
+    /// Returns the shell command that restores a user account to its current state, recreating it
+    /// if need be; `None` if there is no such user.
     pub(super) fn keep_account(&mut self, name: &str) -> Result<Option<String>, ModuleError> {
         let Some(user) = self.accounts().user(name)? else { return Ok(None) };
         let (uid, gid, quoted_name) = (user.entry.uid, user.entry.gid, quoted(name));
@@ -200,7 +243,8 @@ impl Host {
              getent passwd {quoted_name} >/dev/null || useradd -M -u {uid} -g {gid} -- {quoted_name}"
         );
         let mut words = vec!["usermod".to_string()];
-        let mut option = |option: &str, value: String| words.extend([option.to_string(), quoted(&value)]);
+        let mut option =
+            |option: &str, value: String| words.extend([option.to_string(), quoted(&value)]);
         option("-s", user.entry.shell);
         option("-d", user.entry.home);
         option("-g", user.entry.gid.to_string());
@@ -226,12 +270,15 @@ fn write_rollback(folder: &Path, puts: &[Put], backups: &Path) -> std::io::Resul
     fs::write(folder.join("put-back"), before::script(puts, backups))
 }
 
-/// Queues a notice for each rollback that the host ran by itself and that no controller has been informed of. With `once`, the notice is
-/// not repeated.
+/// Queues a notice for each rollback that the host ran by itself and that no controller has been
+/// informed of. With `once`, the notice is not repeated.
 pub fn report_rollbacks(once: bool) {
     let Some(all) = store::place("guards") else { return };
     for folder in fs::read_dir(&all).into_iter().flatten().flatten().map(|entry| entry.path()) {
-        if folder.join(KEPT_HERE).exists() && folder.join("over").exists() && !folder.join(REPORTED).exists() {
+        if folder.join(KEPT_HERE).exists()
+            && folder.join("over").exists()
+            && !folder.join(REPORTED).exists()
+        {
             store::note(format!(
                 "the host detected a lockout after an apply and rolled back: {}",
                 super::restored_resources(&folder).join(", ")
@@ -249,9 +296,12 @@ pub fn expect() {
     LAST_HEARTBEAT.store(now().max(1), Ordering::Relaxed);
 }
 
-/// Returns the start time of the sshd process that serves this login, in clock ticks since boot (proc(5)).
+/// Returns the start time of the sshd process that serves this login, in clock ticks since boot
+/// (proc(5)).
 fn login_began() -> Option<u64> {
-    let is_sshd = |id: &u32| fs::read_to_string(format!("/proc/{id}/comm")).is_ok_and(|name| name.starts_with("sshd"));
+    let is_sshd = |id: &u32| {
+        fs::read_to_string(format!("/proc/{id}/comm")).is_ok_and(|name| name.starts_with("sshd"))
+    };
     ancestors(std::process::id()).into_iter().find(is_sshd).and_then(began)
 }
 
@@ -269,7 +319,9 @@ fn ticks() -> Option<u64> {
 pub fn come_in() {
     let (own, Some(all)) = (login_began(), store::place("guards")) else { return };
     for folder in fs::read_dir(&all).into_iter().flatten().flatten().map(|entry| entry.path()) {
-        let kept = fs::read_to_string(folder.join(KEPT_HERE)).ok().and_then(|changed| changed.parse::<u64>().ok());
+        let kept = fs::read_to_string(folder.join(KEPT_HERE))
+            .ok()
+            .and_then(|changed| changed.parse::<u64>().ok());
         let Some(changed) = kept else { continue };
         // Whoever removes the token decides the outcome.
         if own.is_some_and(|own| changed < own) && !folder.join("begun").exists() {
@@ -278,8 +330,13 @@ pub fn come_in() {
             run_rollback_script(&folder);
         } else {
             // Another process may be running the rollback.
-            let is_recent = |begun: fs::Metadata| begun.modified().ok()?.elapsed().ok().filter(|age| *age < super::PATIENCE);
-            let mut left = fs::metadata(folder.join("begun")).ok().and_then(is_recent).map_or(Duration::ZERO, |age| super::PATIENCE - age);
+            let is_recent = |begun: fs::Metadata| {
+                begun.modified().ok()?.elapsed().ok().filter(|age| *age < super::PATIENCE)
+            };
+            let mut left = fs::metadata(folder.join("begun"))
+                .ok()
+                .and_then(is_recent)
+                .map_or(Duration::ZERO, |age| super::PATIENCE - age);
             while !left.is_zero() && !folder.join("over").exists() {
                 std::thread::sleep(Duration::from_millis(100));
                 left = left.saturating_sub(Duration::from_millis(100));
@@ -295,8 +352,8 @@ pub fn hear() {
     }
 }
 
-/// Starts, once, a watchdog thread that rolls back the network changes of the run `id` if they cut the connection. No thread starts if the
-/// controller sends no heartbeats.
+/// Starts, once, a watchdog thread that rolls back the network changes of the run `id` if they cut
+/// the connection. No thread starts if the controller sends no heartbeats.
 pub(crate) fn stand_by(id: &str) {
     LAST_CHANGE.store(now(), Ordering::Relaxed);
     // Caches the ports while the session's processes still exist.
@@ -305,12 +362,16 @@ pub(crate) fn stand_by(id: &str) {
         return;
     }
     let id = Lockout::ConnectionCut.rollback_id(id);
-    let is_silent = || now().saturating_sub(LAST_HEARTBEAT.load(Ordering::Relaxed)) >= PROBE_AFTER_SECS;
+    let is_silent =
+        || now().saturating_sub(LAST_HEARTBEAT.load(Ordering::Relaxed)) >= PROBE_AFTER_SECS;
     std::thread::spawn(move || {
         loop {
             std::thread::sleep(Duration::from_secs(1));
             // If the connection cannot be inspected, silence is the best evidence there is.
-            let is_cut = is_silent() && may_have_cut_connection(&id) && evidence::is_connection_cut().unwrap_or(true) && is_silent();
+            let is_cut = is_silent()
+                && may_have_cut_connection(&id)
+                && evidence::is_connection_cut().unwrap_or(true)
+                && is_silent();
             if let Some(folder) = pending_rollback(&id).filter(|_| is_cut) {
                 return run_once(&folder);
             }
@@ -326,12 +387,15 @@ fn pending_rollback(id: &str) -> Option<std::path::PathBuf> {
     folder(id).filter(|folder| folder.join("put-back").exists())
 }
 
-/// Returns true if the changes that the partial rollback `id` undoes may be why the controller is silent. Firewall rules take effect at
-/// once, so a later message from the controller clears them. Configuration files may be applied by any later command.
+/// Returns true if the changes that the partial rollback `id` undoes may be why the controller is
+/// silent. Firewall rules take effect at once, so a later message from the controller clears them.
+/// Configuration files may be applied by any later command.
 fn may_have_cut_connection(id: &str) -> bool {
     let Some(folder) = pending_rollback(id) else { return false };
-    let was_heard_since = LAST_HEARTBEAT.load(Ordering::Relaxed) > LAST_CHANGE.load(Ordering::Relaxed) + SETTLE_SECS;
-    let only_rules = store::read::<Vec<Put>>(&folder.join("puts.json")).is_ok_and(|puts| puts.iter().all(|put| put.turn == Turn::Firewall));
+    let was_heard_since =
+        LAST_HEARTBEAT.load(Ordering::Relaxed) > LAST_CHANGE.load(Ordering::Relaxed) + SETTLE_SECS;
+    let only_rules = store::read::<Vec<Put>>(&folder.join("puts.json"))
+        .is_ok_and(|puts| puts.iter().all(|put| put.turn == Turn::Firewall));
     !(was_heard_since && only_rules)
 }
 
@@ -340,28 +404,39 @@ pub(crate) fn kept_run() -> Option<String> {
     GUARDED_RUN.get().cloned()
 }
 
-/// Handles a session that ended without the controller's stop message. The run's changes stay, unless there is evidence that they have
-/// locked the host. Their rollback is then scheduled, and a new login can still cancel it.
+/// Handles a session that ended without the controller's stop message. The run's changes stay,
+/// unless there is evidence that they have locked the host. Their rollback is then scheduled, and a
+/// new login can still cancel it.
 pub fn left() {
     let Some(id) = GUARDED_RUN.get() else { return };
     for lockout in Lockout::ALL {
         let id = lockout.rollback_id(id);
-        let Some(folder) = pending_rollback(&id).filter(|folder| !folder.join("begun").exists()) else { continue };
+        let Some(folder) = pending_rollback(&id).filter(|folder| !folder.join("begun").exists())
+        else {
+            continue;
+        };
         let check = match lockout {
-            // A session can end although it is cut: only replies may be blocked, or sshd may have timed it out.
-            Lockout::ConnectionCut => evidence::exit_unless_connection_cut().filter(|_| may_have_cut_connection(&id)),
+            // A session can end although it is cut: only replies may be blocked, or sshd may have
+            // timed it out.
+            Lockout::ConnectionCut => {
+                evidence::exit_unless_connection_cut().filter(|_| may_have_cut_connection(&id))
+            }
             Lockout::SshServerDown => evidence::is_ssh_server_down().then(String::new),
         };
         let Some(check) = check else { continue };
-        // The token must not exist before there is evidence: a run over an older connection would act on it at once.
+        // The token must not exist before there is evidence: a run over an older connection would
+        // act on it at once.
         let token = folder.join("left");
         let arm = format!("{check}: >{} || exit 0; ", quoted(&token.display().to_string()));
         // There is no controller left to report a failure to.
-        let _ = super::run_detached(&(arm + &super::count_down_commands(&folder, &token, CANCEL_WITHIN_SECS)));
+        let _ = super::run_detached(
+            &(arm + &super::count_down_commands(&folder, &token, CANCEL_WITHIN_SECS)),
+        );
     }
 }
 
-/// Rolls back, at most once, the changes of the run `id` that affect logins, and returns what was restored.
+/// Rolls back, at most once, the changes of the run `id` that affect logins, and returns what was
+/// restored.
 pub fn put_back(id: &str) -> RollbackState {
     let Some(folder) = pending_rollback(id) else { return RollbackState::PutBack(Vec::new()) };
     run_once(&folder);
@@ -376,13 +451,25 @@ fn run_once(folder: &Path) {
     }
 }
 
-/// Runs the script `put-back` in `folder` with its output in `log`, and marks the rollback as over even if it fails.
+/// Runs the script `put-back` in `folder` with its output in `log`, and marks the rollback as over
+/// even if it fails.
 fn run_rollback_script(folder: &Path) {
     // Makes a resumed run check its finished steps again.
     let _ = store::place(store::PUT_BACK).map(File::create);
-    let log = || File::options().create(true).append(true).open(folder.join("log")).map_or_else(|_| Stdio::null(), Stdio::from);
+    let log = || {
+        File::options()
+            .create(true)
+            .append(true)
+            .open(folder.join("log"))
+            .map_or_else(|_| Stdio::null(), Stdio::from)
+    };
     let mut command = Command::new("/bin/sh");
-    command.arg(folder.join("put-back")).current_dir("/").stdin(Stdio::null()).stdout(log()).stderr(log());
+    command
+        .arg(folder.join("put-back"))
+        .current_dir("/")
+        .stdin(Stdio::null())
+        .stdout(log())
+        .stderr(log());
     // Failures are in the log. The login is tested again regardless.
     let _ = command.status();
     let _ = File::create(folder.join("over"));
@@ -393,7 +480,9 @@ fn run_rollback_script(folder: &Path) {
 pub fn let_in(host: &mut Host, id: &str) -> Option<String> {
     let turned_on = fs::read_to_string(folder(id)?.join("turned-on")).ok()?;
     // An nftables ruleset is maintained by its author, so it is rolled back rather than amended.
-    let backend = [Backend::Ufw, Backend::Firewalld, Backend::Iptables].into_iter().find(|backend| backend.name() == turned_on)?;
+    let backend = [Backend::Ufw, Backend::Firewalld, Backend::Iptables]
+        .into_iter()
+        .find(|backend| backend.name() == turned_on)?;
     let port = login().map_or(22, |login| login.port);
     host.begin(true, Vec::new());
     let opening = Opening::parse(&port.to_string(), None).ok()?;
@@ -402,7 +491,8 @@ pub fn let_in(host: &mut Host, id: &str) -> Option<String> {
     opened.ok().map(|()| format!("port {port}/tcp of {}", backend.name()))
 }
 
-/// Returns a message that names the firewall and the port, if applying the plan would block the SSH port of this connection.
+/// Returns a message that names the firewall and the port, if applying the plan would block the SSH
+/// port of this connection.
 pub fn would_shut(host: &mut Host) -> Option<String> {
     let port = login()?.port;
     host.begin(false, Vec::new());

@@ -31,19 +31,41 @@ pub(super) struct Put {
 /// Returns true if a change can be rolled back. A command qualifies only with `again`, because
 /// running it again applies the restored state.
 pub(super) fn is_known(change: &Change, again: bool) -> bool {
-    let known = ["file", "directory", "link", "unit", "service", "parameter", "mount", "port", "rule", "chain"];
+    let known = [
+        "file",
+        "directory",
+        "link",
+        "unit",
+        "service",
+        "parameter",
+        "mount",
+        "port",
+        "rule",
+        "chain",
+    ];
     let firewalls = ["firewall", "firewall rule", "firewalld", "firewalld zone"];
-    known.contains(&change.kind.as_str()) || firewalls.contains(&change.kind.as_str()) || again && change.kind == "command"
+    known.contains(&change.kind.as_str())
+        || firewalls.contains(&change.kind.as_str())
+        || again && change.kind == "command"
 }
 
-/// Builds the rollback shell script: paths, system settings, services, then firewalls. Each group is undone last change first, except
-/// services, which keep their order.
+/// Builds the rollback shell script: paths, system settings, services, then firewalls. Each group
+/// is undone last change first, except services, which keep their order.
 pub(super) fn script(puts: &[Put], folder: &Path) -> String {
     let folder = quoted(&folder.display().to_string());
     // Only these phases use backups in the directory. The others may contain users' own commands.
-    let line = |put: &Put| if matches!(put.turn, Turn::Path | Turn::Firewall) { with_folder(&put.line, &folder) } else { put.line.clone() };
+    let line = |put: &Put| {
+        if matches!(put.turn, Turn::Path | Turn::Firewall) {
+            with_folder(&put.line, &folder)
+        } else {
+            put.line.clone()
+        }
+    };
     let of = |turn: Turn| puts.iter().filter(move |put| put.turn == turn).map(line);
-    let mut lines = ["#!/bin/sh", "# Puts back what was there before a change that shut engine out."].map(str::to_owned).to_vec();
+    let mut lines =
+        ["#!/bin/sh", "# Puts back what was there before a change that shut engine out."]
+            .map(str::to_owned)
+            .to_vec();
     lines.extend(of(Turn::Path).rev());
     lines.extend(of(Turn::System).rev());
     if Path::new("/run/systemd/system").is_dir() {
@@ -77,7 +99,12 @@ fn with_folder(line: &str, folder: &str) -> String {
 impl Host {
     /// Backs up what a change replaces in `folder`, and appends its undo command to `puts` unless
     /// it is already there.
-    pub(super) fn keep(&mut self, change: &Change, folder: &Path, puts: &mut Vec<Put>) -> Result<(), ModuleError> {
+    pub(super) fn keep(
+        &mut self,
+        change: &Change,
+        folder: &Path,
+        puts: &mut Vec<Put>,
+    ) -> Result<(), ModuleError> {
         let what = format!("{} {}", change.kind, change.name);
         if let Some(backend) = self.firewall_of(change)?
             && let Some(line) = self.keep_firewall(backend, folder, puts)?
@@ -87,13 +114,23 @@ impl Host {
         let number = puts.len();
         let (turn, line) = match change.kind.as_str() {
             "file" | "directory" | "link" => {
-                if puts.iter().any(|put| put.turn == Turn::Path && put.what.split_once(' ').is_some_and(|(_, name)| name == change.name)) {
+                if puts.iter().any(|put| {
+                    put.turn == Turn::Path
+                        && put.what.split_once(' ').is_some_and(|(_, name)| name == change.name)
+                }) {
                     return Ok(());
                 }
                 let back = self.keep_path(change, folder, number)?;
                 // An immutable file cannot be replaced.
                 let movable = format!("chattr -ia -- {} 2>/dev/null; ", quoted(&change.name));
-                (Turn::Path, Some(if field(change, "attributes").is_some() { movable + &back } else { back }))
+                (
+                    Turn::Path,
+                    Some(if field(change, "attributes").is_some() {
+                        movable + &back
+                    } else {
+                        back
+                    }),
+                )
             }
             "unit" | "service" => (Turn::Service, service(change)),
             "command" => (Turn::Service, Some(change.name.clone())),
@@ -107,22 +144,41 @@ impl Host {
         Ok(())
     }
 
-    /// Backs up the path of a change as `folder/number` where a copy is needed, and returns the shell command that restores it, or removes
-    /// it if it is new.
-    fn keep_path(&mut self, change: &Change, folder: &Path, number: usize) -> Result<String, ModuleError> {
+    /// Backs up the path of a change as `folder/number` where a copy is needed, and returns the
+    /// shell command that restores it, or removes it if it is new.
+    fn keep_path(
+        &mut self,
+        change: &Change,
+        folder: &Path,
+        number: usize,
+    ) -> Result<String, ModuleError> {
         let name = quoted(&change.name);
         let Ok(stat) = fs::symlink_metadata(&change.name) else {
-            return Ok(if change.kind == "directory" { format!("rmdir -- {name}") } else { format!("rm -f -- {name}") });
+            return Ok(if change.kind == "directory" {
+                format!("rmdir -- {name}")
+            } else {
+                format!("rm -f -- {name}")
+            });
         };
         if stat.is_dir() && change.action != Action::Delete {
-            return Ok(format!("chown {}:{} -- {name}; chmod {:o} -- {name}", stat.uid(), stat.gid(), stat.mode() & 0o7777));
+            return Ok(format!(
+                "chown {}:{} -- {name}; chmod {:o} -- {name}",
+                stat.uid(),
+                stat.gid(),
+                stat.mode() & 0o7777
+            ));
         }
         // Writes follow the link, so it is the target that changes.
-        let real = fs::canonicalize(&change.name).ok().filter(|_| stat.is_symlink() && change.kind == "file");
-        let (from, name) =
-            real.map_or_else(|| (change.name.clone(), name), |real| (real.display().to_string(), quoted(&real.display().to_string())));
+        let real = fs::canonicalize(&change.name)
+            .ok()
+            .filter(|_| stat.is_symlink() && change.kind == "file");
+        let (from, name) = real.map_or_else(
+            || (change.name.clone(), name),
+            |real| (real.display().to_string(), quoted(&real.display().to_string())),
+        );
         let copy = folder.join(number.to_string()).display().to_string();
-        self.query(&Command::new(["cp", "-a", "--", &from, &copy]))?.require(&format!("cannot keep {from}"))?;
+        self.query(&Command::new(["cp", "-a", "--", &from, &copy]))?
+            .require(&format!("cannot keep {from}"))?;
         if stat.is_dir() {
             return Ok(format!("[ -e {name} ] || cp -a -- {{folder}}/{number} {name}"));
         }
@@ -138,26 +194,42 @@ fn field<'a>(change: &'a Change, name: &str) -> Option<&'a Field> {
 
 /// Returns the `sysctl` command that restores a kernel parameter's previous value.
 fn undo_sysctl_command(change: &Change) -> Option<String> {
-    field(change, "value").map(|value| format!("sysctl -w {}", quoted(&format!("{}={}", change.name, value.before))))
+    field(change, "value")
+        .map(|value| format!("sysctl -w {}", quoted(&format!("{}={}", change.name, value.before))))
 }
 
-/// Returns the shell commands that revert a change of a service's masked, enabled and running state; `None` if there is nothing to revert.
+/// Returns the shell commands that revert a change of a service's masked, enabled and running
+/// state; `None` if there is nothing to revert.
 fn service(change: &Change) -> Option<String> {
     let name = quoted(&change.name);
     let is_unit = change.kind == "unit";
-    let act = |verb: &str| if is_unit { format!("systemctl {verb} -- {name}") } else { format!("service {name} {verb}") };
-    let flag =
-        |name: &str, on: &str, off: &str| field(change, name).filter(|_| is_unit).map(|f| act(if f.before.truthy() { on } else { off }));
+    let act = |verb: &str| {
+        if is_unit {
+            format!("systemctl {verb} -- {name}")
+        } else {
+            format!("service {name} {verb}")
+        }
+    };
+    let flag = |name: &str, on: &str, off: &str| {
+        field(change, name)
+            .filter(|_| is_unit)
+            .map(|f| act(if f.before.truthy() { on } else { off }))
+    };
     let runs = field(change, "state").map(|state| match state.after.as_str() {
         Some("started") => act("stop"),
         Some("stopped") => act("start"),
         _ => act("restart"),
     });
-    let lines: Vec<String> = [flag("masked", "mask", "unmask"), flag("enabled", "enable", "disable"), runs].into_iter().flatten().collect();
+    let lines: Vec<String> =
+        [flag("masked", "mask", "unmask"), flag("enabled", "enable", "disable"), runs]
+            .into_iter()
+            .flatten()
+            .collect();
     Some(lines.join("; ")).filter(|line| !line.is_empty())
 }
 
-/// Returns the shell command that reverts this change of a mount; `None` if its state does not change.
+/// Returns the shell command that reverts this change of a mount; `None` if its state does not
+/// change.
 fn mount(change: &Change) -> Option<String> {
     let (name, state) = (quoted(&change.name), field(change, "state")?);
     Some(match (state.before.as_str(), state.after.as_str()) {

@@ -25,8 +25,14 @@ const NETWORK_PATHS: &[&str] = &[
 ];
 
 /// Prefixes of the paths that sshd needs in order to start.
-const SSH_SERVER_PATHS: &[&str] =
-    &["/etc/default/ssh", "/etc/ssh/ssh_host_", "/etc/ssh/sshd_config", "/etc/sysconfig/sshd", "/etc/systemd/system/ssh", "/usr/sbin/sshd"];
+const SSH_SERVER_PATHS: &[&str] = &[
+    "/etc/default/ssh",
+    "/etc/ssh/ssh_host_",
+    "/etc/ssh/sshd_config",
+    "/etc/sysconfig/sshd",
+    "/etc/systemd/system/ssh",
+    "/usr/sbin/sshd",
+];
 
 /// Prefixes of the paths that control who may log in and use `sudo`.
 const LOGIN_PATHS: &[&str] = &[
@@ -63,10 +69,12 @@ pub(super) fn is_ssh_server_path(path: &str) -> bool {
 }
 
 /// The files in `/etc/ssh` that only matter for outgoing connections.
-const SSH_CLIENT_PATHS: [&str; 3] = ["/etc/ssh/moduli", "/etc/ssh/ssh_config", "/etc/ssh/ssh_known_hosts"];
+const SSH_CLIENT_PATHS: [&str; 3] =
+    ["/etc/ssh/moduli", "/etc/ssh/ssh_config", "/etc/ssh/ssh_known_hosts"];
 
 /// Packages that are needed to log in or to escalate privileges.
-const LOGIN_PACKAGES: [&str; 7] = ["dropbear", "openssh", "openssh-server", "opendoas", "sssd", "sudo", "sudo-ldap"];
+const LOGIN_PACKAGES: [&str; 7] =
+    ["dropbear", "openssh", "openssh-server", "opendoas", "sssd", "sudo", "sudo-ldap"];
 
 const NETWORK_UNITS: &[&str] = &[
     "NetworkManager",
@@ -112,8 +120,23 @@ const PROGRAMS: [(&str, Option<Backend>); 23] = [
 ];
 
 /// Arguments that make those programs read-only.
-const READ_ONLY_ARGS: [&str; 15] =
-    ["-C", "-L", "-S", "-nL", "-nvL", "-vnL", "addr", "is-active", "is-enabled", "is-failed", "link", "list", "route", "show", "status"];
+const READ_ONLY_ARGS: [&str; 15] = [
+    "-C",
+    "-L",
+    "-S",
+    "-nL",
+    "-nvL",
+    "-vnL",
+    "addr",
+    "is-active",
+    "is-enabled",
+    "is-failed",
+    "link",
+    "list",
+    "route",
+    "show",
+    "status",
+];
 
 /// Arguments that make them change something. A command line may query first and then make a
 /// change.
@@ -144,16 +167,28 @@ const MUTATING_ARGS: [&str; 24] = [
     "try-restart",
 ];
 
-/// Returns true if a change may lock users out of the host. New firewall rules that only allow traffic do not.
+/// Returns true if a change may lock users out of the host. New firewall rules that only allow
+/// traffic do not.
 pub(super) fn decides(change: &Change) -> bool {
     let (creates, name) = (change.action == Action::Create, change.name.as_str());
-    let becomes =
-        |field: &str, words: &[&str]| change.fields.iter().any(|f| f.name == field && f.after.as_str().is_some_and(|w| words.contains(&w)));
+    let becomes = |field: &str, words: &[&str]| {
+        change
+            .fields
+            .iter()
+            .any(|f| f.name == field && f.after.as_str().is_some_and(|w| words.contains(&w)))
+    };
     match change.kind.as_str() {
-        "file" | "directory" | "link" => path_affects_login(name) || !creates && contains_login_path(name),
+        "file" | "directory" | "link" => {
+            path_affects_login(name) || !creates && contains_login_path(name)
+        }
         "unit" | "service" => unit_affects_login(name),
-        "firewall" => !becomes("state", &["disabled"]) && !change.fields.iter().any(|field| field.name == "logging"),
-        "firewall rule" => !(creates && ["allow ", "limit ", "route "].iter().any(|word| name.starts_with(word))),
+        "firewall" => {
+            !becomes("state", &["disabled"])
+                && !change.fields.iter().any(|field| field.name == "logging")
+        }
+        "firewall rule" => {
+            !(creates && ["allow ", "limit ", "route "].iter().any(|word| name.starts_with(word)))
+        }
         "firewalld" => !(creates && [" port ", " service "].iter().any(|kind| name.contains(kind))),
         "firewalld zone" | "chain" => !creates,
         "rule" => !(creates && name.contains("-j ACCEPT")),
@@ -163,7 +198,8 @@ pub(super) fn decides(change: &Change) -> bool {
         // As soon as it is installed, firewalld rejects traffic that no rule allows, at least on
         // Debian.
         "package" => {
-            change.action == Action::Delete && LOGIN_PACKAGES.contains(&crate::packages::without_architecture(name))
+            change.action == Action::Delete
+                && LOGIN_PACKAGES.contains(&crate::packages::without_architecture(name))
                 || creates && name == "firewalld"
         }
         "user" => name == "root" || login().is_none_or(|login| login.user == name),
@@ -174,20 +210,28 @@ pub(super) fn decides(change: &Change) -> bool {
     }
 }
 
-/// Returns true if a path configures sshd, accounts, `sudo`, the network or a firewall, or is the login user's shell, home or `.ssh`.
+/// Returns true if a path configures sshd, accounts, `sudo`, the network or a firewall, or is the
+/// login user's shell, home or `.ssh`.
 fn path_affects_login(path: &str) -> bool {
     // A link in a parent directory may lead to the same file.
     let name = Path::new(path);
-    let real = name.parent().and_then(|folder| fs::canonicalize(folder).ok()).zip(name.file_name()).map(|(folder, name)| folder.join(name));
+    let real = name
+        .parent()
+        .and_then(|folder| fs::canonicalize(folder).ok())
+        .zip(name.file_name())
+        .map(|(folder, name)| folder.join(name));
     let is_own = |path: &Path, home: &Path| path == home || path.starts_with(home.join(".ssh"));
     let decides = |path: &Path| {
         let text = path.to_string_lossy();
         let of_clients = SSH_CLIENT_PATHS.iter().any(|start| text.starts_with(start));
         let of_login = |login: &Login| {
             let home = Path::new(&login.home);
-            path == Path::new(&login.shell) || is_own(path, home) || fs::canonicalize(home).is_ok_and(|home| is_own(path, &home))
+            path == Path::new(&login.shell)
+                || is_own(path, home)
+                || fs::canonicalize(home).is_ok_and(|home| is_own(path, &home))
         };
-        !of_clients && guarded_paths().any(|start| text.starts_with(start)) || login().is_some_and(of_login)
+        !of_clients && guarded_paths().any(|start| text.starts_with(start))
+            || login().is_some_and(of_login)
     };
     decides(name) || real.is_some_and(|real| decides(&real))
 }
@@ -196,7 +240,8 @@ fn path_affects_login(path: &str) -> bool {
 /// directory or restricting its permissions affects that path too.
 fn contains_login_path(folder: &str) -> bool {
     let is_below = |path: &str| Path::new(path).starts_with(folder);
-    guarded_paths().any(is_below) || login().is_some_and(|login| is_below(&login.home) || is_below(&login.shell))
+    guarded_paths().any(is_below)
+        || login().is_some_and(|login| is_below(&login.home) || is_below(&login.shell))
 }
 
 /// Returns a unit's name without `.service`, or the name of the template that it is an instance of.
@@ -218,12 +263,18 @@ fn unit_affects_login(name: &str) -> bool {
     is_network_unit(name) || is_ssh_server_unit(name) || unit_stem(name) == "sssd"
 }
 
-/// Returns `Some` if a command line runs a program that may change who can log in, with the firewall that it changes, if any. Returns
-/// `None` for other or read-only commands.
+/// Returns `Some` if a command line runs a program that may change who can log in, with the
+/// firewall that it changes, if any. Returns `None` for other or read-only commands.
 pub(super) fn program(line: &str) -> Option<Option<Backend>> {
-    let words = || line.split(|c: char| c.is_whitespace() || "'\"`;&|()".contains(c)).filter(|word| !word.is_empty());
+    let words = || {
+        line.split(|c: char| c.is_whitespace() || "'\"`;&|()".contains(c))
+            .filter(|word| !word.is_empty())
+    };
     let looks = |word: &str| {
-        READ_ONLY_ARGS.contains(&word) || ["--list", "--query", "--get", "--state", "--version"].iter().any(|start| word.starts_with(start))
+        READ_ONLY_ARGS.contains(&word)
+            || ["--list", "--query", "--get", "--state", "--version"]
+                .iter()
+                .any(|start| word.starts_with(start))
     };
     if words().any(looks) && !words().any(|word| MUTATING_ARGS.contains(&word)) {
         return None;
@@ -231,16 +282,22 @@ pub(super) fn program(line: &str) -> Option<Option<Backend>> {
     let manager = words().any(|word| matches!(word, "systemctl" | "service"));
     words().find_map(|word| {
         let name = word.rsplit('/').next().unwrap_or(word);
-        let known = PROGRAMS.iter().find(|(program, _)| *program == name).map(|(_, backend)| *backend);
+        let known =
+            PROGRAMS.iter().find(|(program, _)| *program == name).map(|(_, backend)| *backend);
         known.or_else(|| (manager && unit_affects_login(name)).then_some(None))
     })
 }
 
 /// Returns true if a shell line, judged by its words alone, may change who can log in.
 pub fn may_decide(line: &str) -> bool {
-    let mut words = line.split(|c: char| c.is_whitespace() || "'\"`;&|()<>=".contains(c)).filter(|word| !word.is_empty());
-    let only_reads = words.clone().next().is_some_and(|first| ["cat", "grep", "head", "ls", "stat", "tail", "test"].contains(&first));
-    program(line).is_some() || !only_reads && words.any(|word| guarded_paths().any(|start| word.starts_with(start)))
+    let mut words = line
+        .split(|c: char| c.is_whitespace() || "'\"`;&|()<>=".contains(c))
+        .filter(|word| !word.is_empty());
+    let only_reads = words.clone().next().is_some_and(|first| {
+        ["cat", "grep", "head", "ls", "stat", "tail", "test"].contains(&first)
+    });
+    program(line).is_some()
+        || !only_reads && words.any(|word| guarded_paths().any(|start| word.starts_with(start)))
 }
 
 /// Returns the firewall that this change enables or makes deny by default, if any.
@@ -250,13 +307,21 @@ pub(super) fn turns_on(change: &Change) -> Option<Backend> {
         ("firewall", _) => (Backend::Ufw, ["state", "default"]),
         ("unit" | "service", "ufw") => (Backend::Ufw, ["state", ""]),
         ("unit" | "service", "firewalld") => (Backend::Firewalld, ["state", ""]),
-        ("package", "firewalld") if change.action == Action::Create => return Some(Backend::Firewalld),
+        ("package", "firewalld") if change.action == Action::Create => {
+            return Some(Backend::Firewalld);
+        }
         ("chain", _) => (Backend::Iptables, ["policy", ""]),
         _ => return None,
     };
     let words = ["enabled", "deny", "reject", "started", "restarted", "DROP"];
-    let refuses = |field: &protocol::change::Field| field.after.as_str().is_some_and(|word| words.contains(&word));
-    change.fields.iter().any(|field| fields.contains(&field.name.as_str()) && refuses(field)).then_some(backend)
+    let refuses = |field: &protocol::change::Field| {
+        field.after.as_str().is_some_and(|word| words.contains(&word))
+    };
+    change
+        .fields
+        .iter()
+        .any(|field| fields.contains(&field.name.as_str()) && refuses(field))
+        .then_some(backend)
 }
 
 #[cfg(test)]
@@ -287,22 +352,51 @@ mod tests {
             (change(Action::Update, "file", "/etc/motd"), false),
             (change(Action::Update, "unit", "ssh.service"), true),
             (change(Action::Update, "unit", "nginx.service"), false),
-            (change(Action::Create, "firewall rule", "allow from any to any port 80 proto tcp"), false),
-            (change(Action::Create, "firewall rule", "deny from any to any port 22 proto tcp"), true),
-            (change(Action::Delete, "firewall rule", "allow from any to any port 22 proto tcp"), true),
+            (
+                change(Action::Create, "firewall rule", "allow from any to any port 80 proto tcp"),
+                false,
+            ),
+            (
+                change(Action::Create, "firewall rule", "deny from any to any port 22 proto tcp"),
+                true,
+            ),
+            (
+                change(Action::Delete, "firewall rule", "allow from any to any port 22 proto tcp"),
+                true,
+            ),
             (change(Action::Create, "rule", "iptables -t filter INPUT -p tcp -j ACCEPT"), false),
             (change(Action::Create, "rule", "iptables -t filter INPUT -p tcp -j DROP"), true),
             (change(Action::Update, "firewall", "ufw").field("state", "disabled", "enabled"), true),
-            (change(Action::Update, "firewall", "ufw").field("state", "enabled", "disabled"), false),
+            (
+                change(Action::Update, "firewall", "ufw").field("state", "enabled", "disabled"),
+                false,
+            ),
             (change(Action::Create, "port", "80/tcp"), false),
             (change(Action::Delete, "port", "22/tcp"), true),
             (change(Action::Run, "command", "iptables -P INPUT DROP"), true),
-            (change(Action::Run, "command", "/bin/sh -c 'sudo /usr/sbin/ufw --force enable'"), true),
+            (
+                change(Action::Run, "command", "/bin/sh -c 'sudo /usr/sbin/ufw --force enable'"),
+                true,
+            ),
             (change(Action::Run, "command", "systemctl restart sshd"), true),
             (change(Action::Run, "command", "systemctl restart nginx"), false),
             (change(Action::Run, "command", "systemctl is-active ssh"), false),
-            (change(Action::Run, "command", "/bin/sh -c 'systemctl is-active ssh && systemctl stop ssh'"), true),
-            (change(Action::Run, "command", "/bin/sh -c 'iptables -C INPUT -j DROP || iptables -A INPUT -j DROP'"), true),
+            (
+                change(
+                    Action::Run,
+                    "command",
+                    "/bin/sh -c 'systemctl is-active ssh && systemctl stop ssh'",
+                ),
+                true,
+            ),
+            (
+                change(
+                    Action::Run,
+                    "command",
+                    "/bin/sh -c 'iptables -C INPUT -j DROP || iptables -A INPUT -j DROP'",
+                ),
+                true,
+            ),
             (change(Action::Run, "command", "iptables -S INPUT"), false),
             (change(Action::Run, "command", "ip route show"), false),
             (change(Action::Run, "command", "ip route del default"), true),
@@ -310,10 +404,22 @@ mod tests {
         ] {
             assert_eq!(decides(&change), told, "{change:?}");
         }
-        assert!(may_decide("rm /etc/sudoers.d/ops") && may_decide("echo x >>/etc/ssh/sshd_config") && may_decide("ufw enable"));
+        assert!(
+            may_decide("rm /etc/sudoers.d/ops")
+                && may_decide("echo x >>/etc/ssh/sshd_config")
+                && may_decide("ufw enable")
+        );
         assert!(!may_decide("cat /etc/sudoers") && !may_decide("apt-get install -y python3"));
-        let on = change(Action::Update, "chain", "iptables -t filter INPUT").field("policy", "ACCEPT", "DROP");
+        let on = change(Action::Update, "chain", "iptables -t filter INPUT")
+            .field("policy", "ACCEPT", "DROP");
         assert_eq!(turns_on(&on), Some(Backend::Iptables));
-        assert_eq!(turns_on(&change(Action::Create, "firewall rule", "deny from any").field("state", Value::Null, "present")), None);
+        assert_eq!(
+            turns_on(&change(Action::Create, "firewall rule", "deny from any").field(
+                "state",
+                Value::Null,
+                "present"
+            )),
+            None
+        );
     }
 }

@@ -1,8 +1,9 @@
 //! Evidence of a lockout that a host can gather without the controller.
 //!
-//! Losing the controller is not evidence: it may have been killed or suspended, and rolling back then would restore revoked access. Each
-//! kind of evidence justifies undoing only the changes that can cause it. Keys, accounts and sudo rules cause neither, so they are rolled
-//! back only when the controller reports that a login was refused.
+//! Losing the controller is not evidence: it may have been killed or suspended, and rolling back
+//! then would restore revoked access. Each kind of evidence justifies undoing only the changes that
+//! can cause it. Keys, accounts and sudo rules cause neither, so they are rolled back only when the
+//! controller reports that a login was refused.
 
 use super::before::{Put, Turn};
 use super::deciding::{is_network_path, is_network_unit, is_ssh_server_path, is_ssh_server_unit};
@@ -28,7 +29,8 @@ pub(super) enum Lockout {
 impl Lockout {
     pub(super) const ALL: [Lockout; 2] = [Lockout::ConnectionCut, Lockout::SshServerDown];
 
-    /// Returns the id of the partial rollback for this lockout, given the id of the run's full rollback.
+    /// Returns the id of the partial rollback for this lockout, given the id of the run's full
+    /// rollback.
     pub(super) fn rollback_id(self, id: &str) -> String {
         match self {
             Lockout::ConnectionCut => format!("{id} network"),
@@ -61,36 +63,44 @@ enum Delivery {
     Stalled,
 }
 
-/// Sends a byte over the SSH connection and returns true if the peer does not respond within `GRACE_PERIOD`. The kernel of a controller
-/// that is only suspended or killed still responds. Returns `None` if the kernel does not list the connection.
+/// Sends a byte over the SSH connection and returns true if the peer does not respond within
+/// `GRACE_PERIOD`. The kernel of a controller that is only suspended or killed still responds.
+/// Returns `None` if the kernel does not list the connection.
 pub(super) fn is_connection_cut() -> Option<bool> {
     let connection = ssh_connection()?;
-    // sshd forwards standard error, where the controller ignores empty lines. If that is closed, the session has ended anyway.
+    // sshd forwards standard error, where the controller ignores empty lines. If that is closed,
+    // the session has ended anyway.
     let _ = std::io::stderr().write_all(b"\n");
     let (start, mut has_stalled) = (Instant::now(), false);
     while start.elapsed() < GRACE_PERIOD {
         std::thread::sleep(POLL_INTERVAL);
         // A kernel without IPv6 lacks the second table.
-        let tables = ["/proc/net/tcp", "/proc/net/tcp6"].map(|table| std::fs::read_to_string(table).unwrap_or_default());
+        let tables = ["/proc/net/tcp", "/proc/net/tcp6"]
+            .map(|table| std::fs::read_to_string(table).unwrap_or_default());
         match delivery_in(&tables.concat(), connection.server_port, connection.client_port)? {
             Delivery::Acknowledged => return Some(false),
-            // Any incoming packet resets the kernel's count of probes, so a stalled connection may look pending at times.
+            // Any incoming packet resets the kernel's count of probes, so a stalled connection may
+            // look pending at times.
             delivery => has_stalled |= delivery == Delivery::Stalled,
         }
     }
     Some(has_stalled)
 }
 
-/// Returns shell commands that exit unless the connection is cut, for a session that is ending. sshd forwards no probe then, but it sends
-/// the exit status once this process is gone. The commands check that those packets stay unacknowledged, like `delivery_in`.
+/// Returns shell commands that exit unless the connection is cut, for a session that is ending.
+/// sshd forwards no probe then, but it sends the exit status once this process is gone. The
+/// commands check that those packets stay unacknowledged, like `delivery_in`.
 pub(super) fn exit_unless_connection_cut() -> Option<String> {
     let SshConnection { client_port, server_port } = ssh_connection()?;
     let (hex, nonzero) = ("[0-9A-F]*", "0*[1-9A-F]");
-    let stalled = format!(":{server_port:04X} {hex}:{client_port:04X} .. {nonzero}{hex}:{hex} (04:|..:{hex} {nonzero})");
+    let stalled = format!(
+        ":{server_port:04X} {hex}:{client_port:04X} .. {nonzero}{hex}:{hex} (04:|..:{hex} {nonzero})"
+    );
     let (agent, seconds) = (std::process::id(), GRACE_PERIOD.as_secs());
     Some(format!(
         "while [ -e /proc/{agent} ]; do sleep 1; done; sleep 1; {}",
-        format!("sleep 1; grep -qsE '{stalled}' /proc/net/tcp /proc/net/tcp6 || exit 0; ").repeat(seconds as usize)
+        format!("sleep 1; grep -qsE '{stalled}' /proc/net/tcp /proc/net/tcp6 || exit 0; ")
+            .repeat(seconds as usize)
     ))
 }
 
@@ -99,26 +109,43 @@ fn delivery_in(table: &str, local_port: u16, remote_port: u16) -> Option<Deliver
     let (local, remote) = (format!(":{local_port:04X}"), format!(":{remote_port:04X}"));
     let is_zero = |number: &str| number.bytes().all(|digit| digit == b'0');
     let of_line = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
-        [_, from, to, _, queues, _, retransmits, _, probes, ..] if from.ends_with(&local) && to.ends_with(&remote) => {
-            // Packets that the host's own firewall drops are counted as unanswered probes, not as retransmits.
-            let unacknowledged = if is_zero(retransmits) && is_zero(probes) { Delivery::Pending } else { Delivery::Stalled };
-            Some(if is_zero(queues.split(':').next()?) { Delivery::Acknowledged } else { unacknowledged })
+        [_, from, to, _, queues, _, retransmits, _, probes, ..]
+            if from.ends_with(&local) && to.ends_with(&remote) =>
+        {
+            // Packets that the host's own firewall drops are counted as unanswered probes, not as
+            // retransmits.
+            let unacknowledged = if is_zero(retransmits) && is_zero(probes) {
+                Delivery::Pending
+            } else {
+                Delivery::Stalled
+            };
+            Some(if is_zero(queues.split(':').next()?) {
+                Delivery::Acknowledged
+            } else {
+                unacknowledged
+            })
         }
         _ => None,
     };
     table.lines().filter_map(of_line).min()
 }
 
-/// Returns true if nothing listens on the port of this connection, or on any port that sshd is configured for, for `GRACE_PERIOD`. A host
-/// that is shutting down does not count.
+/// Returns true if nothing listens on the port of this connection, or on any port that sshd is
+/// configured for, for `GRACE_PERIOD`. A host that is shutting down does not count.
 pub(super) fn is_ssh_server_down() -> bool {
-    let Some(connection) = ssh_connection().filter(|connection| !listens(connection.server_port)) else { return false };
+    let Some(connection) = ssh_connection().filter(|connection| !listens(connection.server_port))
+    else {
+        return false;
+    };
     let configuration = stdout_of("PATH=$PATH:/usr/sbin:/sbin; sshd -T");
-    let configured = configuration.lines().filter_map(|line| line.strip_prefix("port ")?.parse().ok());
+    let configured =
+        configuration.lines().filter_map(|line| line.strip_prefix("port ")?.parse().ok());
     let ports: Vec<u16> = configured.chain([connection.server_port]).collect();
     let start = Instant::now();
     while start.elapsed() < GRACE_PERIOD {
-        if ports.iter().any(|port| listens(*port)) || stdout_of("systemctl is-system-running").trim() == "stopping" {
+        if ports.iter().any(|port| listens(*port))
+            || stdout_of("systemctl is-system-running").trim() == "stopping"
+        {
             return false;
         }
         std::thread::sleep(POLL_INTERVAL);
@@ -146,7 +173,9 @@ mod tests {
             ("00000024:00000000 01:00000290 00000005 0 0", Delivery::Stalled),
             ("00000024:00000000 04:00000290 00000000 0 1", Delivery::Stalled),
         ] {
-            let table = format!("sl local_address rem_address st\n1: 0B00630A:0016 0100630A:C350 01 {columns} 4711 4");
+            let table = format!(
+                "sl local_address rem_address st\n1: 0B00630A:0016 0100630A:C350 01 {columns} 4711 4"
+            );
             assert_eq!(delivery_in(&table, 22, 50_000), Some(expected), "{columns}");
             assert_eq!(delivery_in(&table, 22, 50_001), None);
         }
@@ -170,7 +199,8 @@ mod tests {
             (Turn::System, "parameter net.ipv6.conf.all.disable_ipv6", &[ConnectionCut]),
         ] {
             let put = Put { turn, line: String::new(), what: what.to_owned() };
-            let lockouts: Vec<_> = Lockout::ALL.into_iter().filter(|lockout| lockout.may_be_caused_by(&put)).collect();
+            let lockouts: Vec<_> =
+                Lockout::ALL.into_iter().filter(|lockout| lockout.may_be_caused_by(&put)).collect();
             assert_eq!(lockouts, expected, "{what}");
         }
     }

@@ -33,7 +33,10 @@ impl Host {
     pub(super) fn firewall_of(&mut self, change: &Change) -> Result<Option<Backend>, ModuleError> {
         let unit = change.name.strip_suffix(".service").unwrap_or(&change.name);
         match change.kind.as_str() {
-            "unit" | "service" => Ok(RULE_LOADING_UNITS.iter().find(|(name, _)| *name == unit).map(|(_, backend)| *backend)),
+            "unit" | "service" => Ok(RULE_LOADING_UNITS
+                .iter()
+                .find(|(name, _)| *name == unit)
+                .map(|(_, backend)| *backend)),
             "rule" | "chain" => Ok(Some(Backend::Iptables)),
             "firewall" | "firewall rule" => Ok(Some(Backend::Ufw)),
             "firewalld" | "firewalld zone" => Ok(Some(Backend::Firewalld)),
@@ -45,7 +48,12 @@ impl Host {
     /// Backs up all rules of a firewall in `folder`, since they depend on each other, and returns
     /// the shell command that restores them. Returns `None` if `puts` already has that command, or
     /// if no tool for saving the rules is installed.
-    pub(super) fn keep_firewall(&mut self, backend: Backend, folder: &Path, puts: &[Put]) -> Result<Option<String>, ModuleError> {
+    pub(super) fn keep_firewall(
+        &mut self,
+        backend: Backend,
+        folder: &Path,
+        puts: &[Put],
+    ) -> Result<Option<String>, ModuleError> {
         let file = |name: &str| folder.join(name).display().to_string();
         let lines: Vec<(String, String)> = match backend {
             Backend::Iptables => ["iptables", "ip6tables"]
@@ -82,7 +90,8 @@ impl Host {
             return Ok(None);
         }
         for (keep, _) in &lines {
-            self.query(&Command::new(["/bin/sh", "-c", keep]))?.require("cannot keep the rules of the firewall")?;
+            self.query(&Command::new(["/bin/sh", "-c", keep]))?
+                .require("cannot keep the rules of the firewall")?;
         }
         Ok(Some(again).filter(|again| !again.is_empty()))
     }

@@ -15,16 +15,21 @@ pub(super) struct Login {
     pub port: u16,
 }
 
-/// Returns the user and port of the SSH login that this agent runs under, found once from its ancestor processes; `None` if none of them is
-/// an sshd.
+/// Returns the user and port of the SSH login that this agent runs under, found once from its
+/// ancestor processes; `None` if none of them is an sshd.
 pub(super) fn login() -> Option<&'static Login> {
     static LOGIN: OnceLock<Option<Login>> = OnceLock::new();
     let find = || {
         let around = ancestors(std::process::id());
-        let is_sshd = |id: &&u32| fs::read_to_string(format!("/proc/{id}/comm")).is_ok_and(|name| name.starts_with("sshd"));
+        let is_sshd = |id: &&u32| {
+            fs::read_to_string(format!("/proc/{id}/comm"))
+                .is_ok_and(|name| name.starts_with("sshd"))
+        };
         // The sshd process that serves a login runs as the logged-in user.
         let uid = fs::metadata(format!("/proc/{}", around.iter().find(is_sshd)?)).ok()?.uid();
-        let user = parse_passwd(&fs::read_to_string("/etc/passwd").ok()?).into_iter().find(|user| user.uid == uid)?;
+        let user = parse_passwd(&fs::read_to_string("/etc/passwd").ok()?)
+            .into_iter()
+            .find(|user| user.uid == uid)?;
         let port = ssh_connection().map_or(22, |connection| connection.server_port);
         Some(Login { user: user.name, home: user.home, shell: user.shell, port })
     };
@@ -38,15 +43,24 @@ pub(super) struct SshConnection {
     pub server_port: u16,
 }
 
-/// Reads `SSH_CONNECTION` from this process or, since `sudo` removes it, from an ancestor. The result is cached, because the ancestors
-/// exit when the connection closes.
+/// Reads `SSH_CONNECTION` from this process or, since `sudo` removes it, from an ancestor. The
+/// result is cached, because the ancestors exit when the connection closes.
 pub(super) fn ssh_connection() -> Option<SshConnection> {
     static CONNECTION: OnceLock<Option<SshConnection>> = OnceLock::new();
     let of_process = |id: u32| {
         let environment = fs::read(format!("/proc/{id}/environ")).ok()?;
-        let value = environment.split(|byte| *byte == 0).find_map(|variable| variable.strip_prefix(b"SSH_CONNECTION="))?;
-        let [_, client_port, _, server_port] = str::from_utf8(value).ok()?.split(' ').collect::<Vec<_>>()[..] else { return None };
-        Some(SshConnection { client_port: client_port.parse().ok()?, server_port: server_port.parse().ok()? })
+        let value = environment
+            .split(|byte| *byte == 0)
+            .find_map(|variable| variable.strip_prefix(b"SSH_CONNECTION="))?;
+        let [_, client_port, _, server_port] =
+            str::from_utf8(value).ok()?.split(' ').collect::<Vec<_>>()[..]
+        else {
+            return None;
+        };
+        Some(SshConnection {
+            client_port: client_port.parse().ok()?,
+            server_port: server_port.parse().ok()?,
+        })
     };
     let own = std::process::id();
     *CONNECTION.get_or_init(|| std::iter::once(own).chain(ancestors(own)).find_map(of_process))

@@ -13,11 +13,26 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// Files that affect logins, and directories in which every file does.
-const FILES: [&str; 7] =
-    ["/etc/doas.conf", "/etc/hosts.allow", "/etc/hosts.deny", "/etc/nologin", "/etc/security/access.conf", "/etc/sudoers", "/run/nologin"];
-const FOLDERS: [&str; 5] = ["/etc/doas.d", "/etc/pam.d", "/etc/ssh", "/etc/ssh/sshd_config.d", "/etc/sudoers.d"];
+const FILES: [&str; 7] = [
+    "/etc/doas.conf",
+    "/etc/hosts.allow",
+    "/etc/hosts.deny",
+    "/etc/nologin",
+    "/etc/security/access.conf",
+    "/etc/sudoers",
+    "/run/nologin",
+];
+const FOLDERS: [&str; 5] =
+    ["/etc/doas.d", "/etc/pam.d", "/etc/ssh", "/etc/ssh/sshd_config.d", "/etc/sudoers.d"];
 /// Programs that are needed to log in or to escalate privileges.
-const PROGRAMS: [&str; 6] = ["/bin/su", "/bin/sh", "/usr/bin/doas", "/usr/bin/sudo", "/usr/sbin/sshd", "/usr/lib/openssh/sshd-session"];
+const PROGRAMS: [&str; 6] = [
+    "/bin/su",
+    "/bin/sh",
+    "/usr/bin/doas",
+    "/usr/bin/sudo",
+    "/usr/sbin/sshd",
+    "/usr/lib/openssh/sshd-session",
+];
 /// The files that sshd reads from a user's `.ssh`.
 const USER_SSHD_FILES: [&str; 3] = ["authorized_keys", "authorized_keys2", "rc"];
 /// Larger files are not login configuration, so their content is not saved.
@@ -44,14 +59,18 @@ struct Entry {
 impl Entry {
     /// Returns true if both snapshots have the same owner, group, mode, type and content.
     fn is(&self, other: &Entry) -> bool {
-        (self.owner, self.is_folder, &self.content) == (other.owner, other.is_folder, &other.content)
+        (self.owner, self.is_folder, &self.content)
+            == (other.owner, other.is_folder, &other.content)
     }
 
-    /// Snapshots a path's owner, mode and content. Reuses the content of the earlier snapshot `same` if the file is unchanged since.
+    /// Snapshots a path's owner, mode and content. Reuses the content of the earlier snapshot
+    /// `same` if the file is unchanged since.
     fn read(path: &Path, meta: &Metadata, same: Option<&Entry>) -> Entry {
         let stamp = stamp(meta);
         let known = same.filter(|same| same.stamp == stamp).map(|same| same.content.clone());
-        let reads = meta.is_file() && meta.size() <= MAX_SAVED_FILE_BYTES && !PROGRAMS.iter().any(|program| path == Path::new(program));
+        let reads = meta.is_file()
+            && meta.size() <= MAX_SAVED_FILE_BYTES
+            && !PROGRAMS.iter().any(|program| path == Path::new(program));
         let read = || if reads { fs::read(path).ok().map(Arc::new) } else { None };
         let owner = [meta.uid(), meta.gid(), meta.mode() & 0o7777];
         Entry { stamp, owner, is_folder: meta.is_dir(), content: known.unwrap_or_else(read) }
@@ -78,46 +97,71 @@ pub(crate) struct LoginState {
 }
 
 impl LoginState {
-    /// Snapshots the files, accounts, SSH listener and firewall generation that affect logins. Reuses from `last` what has not been written
-    /// since.
+    /// Snapshots the files, accounts, SSH listener and firewall generation that affect logins.
+    /// Reuses from `last` what has not been written since.
     pub(super) fn read(host: &mut Host, entrance: &Entrance<'_>, last: &LoginState) -> LoginState {
         let is_of_client = |path: &Path| {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
-            path.starts_with("/etc/ssh") && (name.starts_with("ssh_config") || name.starts_with("ssh_known") || name == "moduli")
+            path.starts_with("/etc/ssh")
+                && (name.starts_with("ssh_config")
+                    || name.starts_with("ssh_known")
+                    || name == "moduli")
         };
         let ssh = entrance.home.join(".ssh");
-        let below = |folder: &&str| fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
+        let below = |folder: &&str| {
+            fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path())
+        };
         let all = FILES.iter().chain(&FOLDERS).chain(&PROGRAMS).map(PathBuf::from);
-        let all = all.chain(FOLDERS.iter().flat_map(below)).chain(USER_SSHD_FILES.iter().map(|name| ssh.join(name)));
-        let all = all.chain([ssh.clone(), entrance.home.to_path_buf(), entrance.shell.to_path_buf()]);
+        let all = all
+            .chain(FOLDERS.iter().flat_map(below))
+            .chain(USER_SSHD_FILES.iter().map(|name| ssh.join(name)));
+        let all =
+            all.chain([ssh.clone(), entrance.home.to_path_buf(), entrance.shell.to_path_buf()]);
         let entry = |path: PathBuf| {
             let meta = fs::metadata(&path).ok()?;
             let entry = Entry::read(&path, &meta, last.paths.get(&path));
             Some((path, entry))
         };
         let paths = all.filter(|path| !is_of_client(path)).filter_map(entry).collect();
-        let databases = ["/etc/passwd", "/etc/shadow", "/etc/group"].map(|file| fs::metadata(file).ok().map(|meta| stamp(&meta))).to_vec();
+        let databases = ["/etc/passwd", "/etc/shadow", "/etc/group"]
+            .map(|file| fs::metadata(file).ok().map(|meta| stamp(&meta)))
+            .to_vec();
         let account = |name: &str| Some((name.to_owned(), host.keep_account(name).ok()??));
         let accounts = match databases == last.databases {
             true => last.accounts.clone(),
-            false => [entrance.user].into_iter().filter(|user| *user != "root").chain(["root"]).filter_map(account).collect(),
+            false => [entrance.user]
+                .into_iter()
+                .filter(|user| *user != "root")
+                .chain(["root"])
+                .filter_map(account)
+                .collect(),
         };
         LoginState { paths, accounts, databases, listens: listens(entrance.port), rules: rules() }
     }
 
-    /// Returns true if files, accounts or firewall rules differ in the later snapshot `now`, or the SSH port has lost its listener.
+    /// Returns true if files, accounts or firewall rules differ in the later snapshot `now`, or the
+    /// SSH port has lost its listener.
     pub(super) fn differs(&self, now: &LoginState) -> bool {
         let is_same = |path: &PathBuf| match (self.paths.get(path), now.paths.get(path)) {
             (Some(before), Some(after)) => before.is(after),
             (before, after) => before.is_none() && after.is_none(),
         };
         let paths = self.paths.keys().chain(now.paths.keys()).all(is_same);
-        !paths || self.accounts != now.accounts || self.listens && !now.listens || self.rules != now.rules
+        !paths
+            || self.accounts != now.accounts
+            || self.listens && !now.listens
+            || self.rules != now.rules
     }
 
-    /// Appends to `puts` the commands that restore this snapshot where `now` differs, saving old file content in `folder`. Firewall rules
-    /// are left out, as only their generation number is known.
-    pub(super) fn keep(&self, now: &LoginState, folder: &Path, puts: &mut Vec<Put>) -> Result<(), ModuleError> {
+    /// Appends to `puts` the commands that restore this snapshot where `now` differs, saving old
+    /// file content in `folder`. Firewall rules are left out, as only their generation number is
+    /// known.
+    pub(super) fn keep(
+        &self,
+        now: &LoginState,
+        folder: &Path,
+        puts: &mut Vec<Put>,
+    ) -> Result<(), ModuleError> {
         let mut restarts = self.listens && !now.listens;
         let mut names: Vec<&PathBuf> = self.paths.keys().chain(now.paths.keys()).collect();
         // Path steps run in reverse order, so a directory's content is added before the directory.
@@ -131,18 +175,32 @@ impl LoginState {
             restarts |= path.starts_with("/etc/ssh");
             let name = path.display().to_string();
             let line = match before {
-                None if after.is_some_and(|after| after.is_folder) => format!("rmdir -- {}", quoted(&name)),
+                None if after.is_some_and(|after| after.is_folder) => {
+                    format!("rmdir -- {}", quoted(&name))
+                }
                 None => format!("rm -f -- {}", quoted(&name)),
                 Some(before) => before.line(&name, folder, puts.len())?,
             };
-            let what = format!("{} {name}", if before.or(after).is_some_and(|entry| entry.is_folder) { "directory" } else { "file" });
+            let what = format!(
+                "{} {name}",
+                if before.or(after).is_some_and(|entry| entry.is_folder) {
+                    "directory"
+                } else {
+                    "file"
+                }
+            );
             // The first backup holds the original state.
             if !puts.iter().any(|put| put.turn == Turn::Path && put.what == what) {
                 puts.push(Put { turn: Turn::Path, line, what });
             }
         }
-        let others = self.accounts.iter().filter(|(name, line)| now.accounts.get(*name) != Some(line));
-        puts.extend(others.map(|(name, line)| Put { turn: Turn::System, line: line.clone(), what: format!("user {name}") }));
+        let others =
+            self.accounts.iter().filter(|(name, line)| now.accounts.get(*name) != Some(line));
+        puts.extend(others.map(|(name, line)| Put {
+            turn: Turn::System,
+            line: line.clone(),
+            what: format!("user {name}"),
+        }));
         if restarts {
             let line = "systemctl restart ssh 2>/dev/null || systemctl restart sshd 2>/dev/null || service ssh restart 2>/dev/null || \
                 service sshd restart";
@@ -153,7 +211,8 @@ impl LoginState {
 }
 
 impl Entry {
-    /// Returns the shell command that restores the path `name` to this snapshot, after saving its content as `folder/number`.
+    /// Returns the shell command that restores the path `name` to this snapshot, after saving its
+    /// content as `folder/number`.
     fn line(&self, name: &str, folder: &Path, number: usize) -> Result<String, ModuleError> {
         let ([uid, gid, mode], name) = (self.owner, quoted(name));
         let owned = |name: &str| format!("chown {uid}:{gid} -- {name}; chmod {mode:o} -- {name}");
@@ -162,8 +221,17 @@ impl Entry {
             return Ok(make + &owned(&name));
         };
         let copy = folder.join(number.to_string());
-        let write = || fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&copy)?.write_all(content);
-        write().map_err(|e| ModuleError::failed(format!("cannot write {}: {e}", copy.display())))?;
+        let write = || {
+            fs::OpenOptions::new()
+                .write(true)
+                .create(true)
+                .truncate(true)
+                .mode(0o600)
+                .open(&copy)?
+                .write_all(content)
+        };
+        write()
+            .map_err(|e| ModuleError::failed(format!("cannot write {}: {e}", copy.display())))?;
         // Restore atomically, through a temporary copy next to the file. The path may be a link.
         Ok(format!(
             "at=$(readlink -f -- {name}) && cp -- {{folder}}/{number} \"$at.engine\" && {} && mv -f -- \"$at.engine\" \"$at\"",
@@ -189,10 +257,14 @@ pub(super) fn listens(port: u16) -> bool {
 /// Returns true if the TCP tables in proc(5) list a socket on this port in state 0A (listening).
 fn listens_by_table(port: u16) -> bool {
     let port = format!(":{port:04X}");
-    ["/proc/net/tcp", "/proc/net/tcp6"].iter().filter_map(|file| fs::read_to_string(file).ok()).any(|table| {
-        let rows = table.lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
-        rows.into_iter().any(|row| row.get(3) == Some(&"0A") && row.get(1).is_some_and(|local| local.ends_with(&port)))
-    })
+    ["/proc/net/tcp", "/proc/net/tcp6"].iter().filter_map(|file| fs::read_to_string(file).ok()).any(
+        |table| {
+            let rows = table.lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
+            rows.into_iter().any(|row| {
+                row.get(3) == Some(&"0A") && row.get(1).is_some_and(|local| local.ends_with(&port))
+            })
+        },
+    )
 }
 
 /// Queries the kernel through sock_diag(7) for a listener on a TCP port of this address family;

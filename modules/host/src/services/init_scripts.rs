@@ -22,7 +22,11 @@ const KIND: &str = "service";
 impl Init {
     /// Returns `Openrc` if the host has `openrc-run`, and `Sysvinit` otherwise.
     pub fn detect() -> Init {
-        if Path::new("/sbin/openrc-run").exists() || Path::new("/usr/sbin/openrc-run").exists() { Init::Openrc } else { Init::Sysvinit }
+        if Path::new("/sbin/openrc-run").exists() || Path::new("/usr/sbin/openrc-run").exists() {
+            Init::Openrc
+        } else {
+            Init::Sysvinit
+        }
     }
 
     /// Builds the command that runs an action such as `start` or `status` on a service.
@@ -31,7 +35,9 @@ impl Init {
             Init::Openrc => Command::new(["rc-service", "--", name, verb]),
             // On systemd hosts, `service` delegates to systemd, which only tracks the script
             // actions that it ran itself.
-            Init::Sysvinit if is_installed("service") && !Path::new("/run/systemd/system").exists() => {
+            Init::Sysvinit
+                if is_installed("service") && !Path::new("/run/systemd/system").exists() =>
+            {
                 Command::new(["service", name, verb])
             }
             Init::Sysvinit => Command::new([format!("/etc/init.d/{name}"), verb.to_string()]),
@@ -40,18 +46,31 @@ impl Init {
 
     /// Builds the commands that enable or disable a service at boot in these runlevels.
     fn enable(self, name: &str, enabled: bool, runlevels: &[String]) -> Vec<Command> {
-        let words = |words: &[&str]| Command::new(words.iter().copied().chain(runlevels.iter().map(String::as_str)));
+        let words = |words: &[&str]| {
+            Command::new(words.iter().copied().chain(runlevels.iter().map(String::as_str)))
+        };
         match self {
-            Init::Openrc => vec![words(&["rc-update", if enabled { "add" } else { "delete" }, name])],
+            Init::Openrc => {
+                vec![words(&["rc-update", if enabled { "add" } else { "delete" }, name])]
+            }
             // `update-rc.d enable` only toggles existing links, so create them first.
             Init::Sysvinit if is_installed("update-rc.d") && enabled => {
-                vec![Command::new(["update-rc.d", name, "defaults"]), words(&["update-rc.d", name, "enable"])]
+                vec![
+                    Command::new(["update-rc.d", name, "defaults"]),
+                    words(&["update-rc.d", name, "enable"]),
+                ]
             }
-            Init::Sysvinit if is_installed("update-rc.d") => vec![words(&["update-rc.d", name, "disable"])],
+            Init::Sysvinit if is_installed("update-rc.d") => {
+                vec![words(&["update-rc.d", name, "disable"])]
+            }
             Init::Sysvinit => {
-                let given = ["--level".to_string(), runlevels.concat()].into_iter().filter(|_| !runlevels.is_empty());
+                let given = ["--level".to_string(), runlevels.concat()]
+                    .into_iter()
+                    .filter(|_| !runlevels.is_empty());
                 let words = [name.to_string(), if enabled { "on" } else { "off" }.to_string()];
-                vec![Command::new(std::iter::once("chkconfig".to_string()).chain(given).chain(words))]
+                vec![Command::new(
+                    std::iter::once("chkconfig".to_string()).chain(given).chain(words),
+                )]
             }
         }
     }
@@ -59,7 +78,9 @@ impl Init {
 
 /// Returns true if a program of this name is in one of the standard `bin` and `sbin` directories.
 fn is_installed(name: &str) -> bool {
-    ["/usr/sbin", "/sbin", "/usr/bin", "/bin"].iter().any(|folder| Path::new(folder).join(name).exists())
+    ["/usr/sbin", "/sbin", "/usr/bin", "/bin"]
+        .iter()
+        .any(|folder| Path::new(folder).join(name).exists())
 }
 
 /// A service's state: whether it is running, and whether it starts at boot.
@@ -99,7 +120,11 @@ impl Host {
         }
         let mut state = self.service_state(service)?;
         if let Some(enabled) = enabled.filter(|e| *e != state.enabled) {
-            self.record(Change::new(Action::Update, KIND, name).field("enabled", state.enabled, enabled));
+            self.record(Change::new(Action::Update, KIND, name).field(
+                "enabled",
+                state.enabled,
+                enabled,
+            ));
             let doing = format!("cannot {} {name}", if enabled { "enable" } else { "disable" });
             for command in init.enable(name, enabled, &service.runlevels) {
                 self.run_service_command(command, &doing)?;
@@ -131,13 +156,15 @@ impl Host {
             state.running = *run != Some(Run::Stopped);
         }
         if !self.is_live() {
-            let value = Value::map([("running", state.running.into()), ("enabled", state.enabled.into())]);
+            let value =
+                Value::map([("running", state.running.into()), ("enabled", state.enabled.into())]);
             self.overlay().set_state(KIND, name, value);
             return Ok(());
         }
         let now = self.service_state(service)?;
         // The process that matches a pattern may not have started yet.
-        if now.enabled != state.enabled || service.pattern.is_none() && now.running != state.running {
+        if now.enabled != state.enabled || service.pattern.is_none() && now.running != state.running
+        {
             return Err(ModuleError::failed(format!(
                 "the service {name} did not converge: its script reported no error, but its state is another"
             )));
@@ -145,7 +172,8 @@ impl Host {
         Ok(())
     }
 
-    /// Runs a changing command, except in a plan, and fails with the message `doing` if it does not succeed.
+    /// Runs a changing command, except in a plan, and fails with the message `doing` if it does not
+    /// succeed.
     fn run_service_command(&mut self, command: Command, doing: &str) -> Result<(), ModuleError> {
         self.perform(&command)?.map(|o| o.require(doing)).transpose().map(|_| ())
     }
@@ -159,9 +187,11 @@ impl Host {
         if self.files().stat_followed(&Path::new("/etc/init.d").join(name))?.is_none() {
             return Err(match self.may_still_come(HostObject::Unit(name)) {
                 Some(why) => ModuleError::Unknown(format!("the service {name} ({why})")),
-                None => Failure::new(format!("Could not find the requested service {name}: there is no /etc/init.d/{name}"))
-                    .hint("is its package installed?")
-                    .into(),
+                None => Failure::new(format!(
+                    "Could not find the requested service {name}: there is no /etc/init.d/{name}"
+                ))
+                .hint("is its package installed?")
+                .into(),
             });
         }
         let running = match &service.pattern {
@@ -169,14 +199,24 @@ impl Host {
             None => self.query(&init.control(name, "status"))?.success(),
         };
         let enabled = match init {
-            Init::Sysvinit if runlevels.is_empty() => LEVELS.iter().any(|level| starts_in(level, name)),
+            Init::Sysvinit if runlevels.is_empty() => {
+                LEVELS.iter().any(|level| starts_in(level, name))
+            }
             _ => {
                 let starts = |level: &String| match init {
-                    Init::Openrc => Path::new("/etc/runlevels").join(level).join(name).symlink_metadata().is_ok(),
+                    Init::Openrc => Path::new("/etc/runlevels")
+                        .join(level)
+                        .join(name)
+                        .symlink_metadata()
+                        .is_ok(),
                     Init::Sysvinit => starts_in(level, name),
                 };
                 // The service must be enabled in all of the runlevels, or in none.
-                if service.enabled == Some(false) { runlevels.iter().any(starts) } else { runlevels.iter().all(starts) }
+                if service.enabled == Some(false) {
+                    runlevels.iter().any(starts)
+                } else {
+                    runlevels.iter().all(starts)
+                }
             }
         };
         Ok(State { running, enabled })
@@ -200,6 +240,9 @@ const LEVELS: [&str; 4] = ["2", "3", "4", "5"];
 /// Returns true if a runlevel has a start link (`S01name`) for the service.
 fn starts_in(level: &str, name: &str) -> bool {
     let Ok(entries) = std::fs::read_dir(format!("/etc/rc{level}.d")) else { return false };
-    let starts = |file: &str| file.strip_prefix('S').is_some_and(|f| f.trim_start_matches(|c: char| c.is_ascii_digit()) == name);
+    let starts = |file: &str| {
+        file.strip_prefix('S')
+            .is_some_and(|f| f.trim_start_matches(|c: char| c.is_ascii_digit()) == name)
+    };
     entries.flatten().any(|e| starts(&e.file_name().to_string_lossy()))
 }

@@ -36,10 +36,20 @@ pub fn use_up(plan: &str, run: &str, when: &str, by: &str) -> Result<Option<Stri
     let write = |all: &mut Vec<Applied>| match all.iter().find(|applied| applied.plan == plan) {
         Some(applied) if applied.run == run => {}
         Some(applied) => {
-            earlier = Some(if applied.by.is_empty() { applied.when.clone() } else { format!("{} by {}", applied.when, applied.by) })
+            earlier = Some(if applied.by.is_empty() {
+                applied.when.clone()
+            } else {
+                format!("{} by {}", applied.when, applied.by)
+            })
         }
         None => {
-            all.push(Applied { plan: plan.into(), run: run.into(), when: when.into(), by: by.into(), whole: false });
+            all.push(Applied {
+                plan: plan.into(),
+                run: run.into(),
+                when: when.into(),
+                by: by.into(),
+                whole: false,
+            });
             let spare = all.len().saturating_sub(MAX_PLANS);
             all.drain(..spare);
         }
@@ -66,7 +76,11 @@ pub fn find(plan: &str) -> Result<Option<PlanUse>, String> {
 /// Returns the path and the reason if the file cannot be written.
 pub fn finish(plan: &str) -> Result<(), String> {
     let Some(file) = store::place("plans.json") else { return Ok(()) };
-    let write = |all: &mut Vec<Applied>| all.iter_mut().filter(|applied| applied.plan == plan).for_each(|applied| applied.whole = true);
+    let write = |all: &mut Vec<Applied>| {
+        all.iter_mut()
+            .filter(|applied| applied.plan == plan)
+            .for_each(|applied| applied.whole = true)
+    };
     store::change(&file, write, Vec::is_empty)
 }
 
@@ -78,7 +92,11 @@ mod tests {
     fn older_and_newer_programs_read_the_same_file() {
         let old = r#"[{"plan":"p","run":"r","when":"w"}]"#;
         let read: Vec<Applied> = serde_json::from_str(old).expect("an older file");
-        assert_eq!(serde_json::to_string(&read).expect("plain data"), old, "an older program reads what it wrote itself");
+        assert_eq!(
+            serde_json::to_string(&read).expect("plain data"),
+            old,
+            "an older program reads what it wrote itself"
+        );
         assert!(!read[0].whole, "nobody wrote down that it was");
     }
 }

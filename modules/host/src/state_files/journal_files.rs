@@ -22,6 +22,10 @@ impl Beginning {
 
 /// Returns true if this user has the journal of an interrupted run, of any project.
 pub(crate) fn any_broke_off() -> bool {
-    let names = store::place("runs").and_then(|folder| fs::read_dir(folder).ok()).into_iter().flatten().flatten();
+    let names = store::place("runs")
+        .and_then(|folder| fs::read_dir(folder).ok())
+        .into_iter()
+        .flatten()
+        .flatten();
     names.map(|entry| entry.file_name()).any(|name| !name.to_string_lossy().ends_with(DONE))
 }

@@ -22,7 +22,8 @@ fn folder() -> Option<PathBuf> {
     store::place("temporary")
 }
 
-/// Returns the tag that names this process in temporary names: its PID, its start time, and its boot and PID namespace.
+/// Returns the tag that names this process in temporary names: its PID, its start time, and its
+/// boot and PID namespace.
 fn process_tag() -> &'static str {
     static OWN: OnceLock<String> = OnceLock::new();
     OWN.get_or_init(|| {
@@ -44,8 +45,8 @@ fn boot() -> String {
     run_lock::boot().chars().take(8).collect()
 }
 
-/// Returns true if the process whose tag starts `name` has ended. For processes that cannot be seen from here, as in a container or without
-/// `/proc`, returns true once `entry` is a day old.
+/// Returns true if the process whose tag starts `name` has ended. For processes that cannot be seen
+/// from here, as in a container or without `/proc`, returns true once `entry` is a day old.
 fn is_gone(name: &str, entry: &Path) -> bool {
     let mut parts = name.split('-');
     let (id, began, of) = (parts.next(), parts.next(), parts.next().unwrap_or_default());
@@ -73,8 +74,8 @@ pub fn watch() {
 #[derive(Debug, Default)]
 pub(crate) struct Moment(Option<PathBuf>);
 
-/// Registers a temporary file before it is created, so that a later run removes it if this process is killed. Dropping the result
-/// unregisters it.
+/// Registers a temporary file before it is created, so that a later run removes it if this process
+/// is killed. Dropping the result unregisters it.
 pub(crate) fn note(path: &Path) -> Moment {
     let Some(folder) = FOLDER.get().and_then(Option::as_ref) else { return Moment::default() };
     let Ok(path) = std::path::absolute(path) else { return Moment::default() };
@@ -102,8 +103,13 @@ pub(crate) fn name() -> String {
 /// directory if it is private to this user.
 pub(crate) fn folders() -> Vec<PathBuf> {
     let user = rustix::process::geteuid().as_raw();
-    let is_private = |folder: &PathBuf| fs::metadata(folder).is_ok_and(|meta| meta.uid() == user && meta.mode() & 0o777 == 0o700);
-    let beside = std::env::current_exe().ok().and_then(|program| program.parent().map(Path::to_path_buf)).filter(is_private);
+    let is_private = |folder: &PathBuf| {
+        fs::metadata(folder).is_ok_and(|meta| meta.uid() == user && meta.mode() & 0o777 == 0o700)
+    };
+    let beside = std::env::current_exe()
+        .ok()
+        .and_then(|program| program.parent().map(Path::to_path_buf))
+        .filter(is_private);
     std::iter::once(std::env::temp_dir()).chain(beside).collect()
 }
 
@@ -113,14 +119,25 @@ pub fn clear() {
         clear_in(&folder);
     }
     let user = rustix::process::geteuid().as_raw();
-    for entry in folders().iter().filter_map(|folder| fs::read_dir(folder).ok()).flatten().flatten() {
+    for entry in folders().iter().filter_map(|folder| fs::read_dir(folder).ok()).flatten().flatten()
+    {
         let name = entry.file_name().to_string_lossy().into_owned();
-        let Some(name) = name.strip_prefix("engine-").filter(|name| name.split('-').take(2).all(is_number)) else { continue };
+        let Some(name) =
+            name.strip_prefix("engine-").filter(|name| name.split('-').take(2).all(is_number))
+        else {
+            continue;
+        };
         // Names from older versions contain only the PID and the creation time.
         let tells_boot = name.matches('-').count() > 1;
-        let gone =
-            if tells_boot { is_gone(name, &entry.path()) } else { !name.split('-').next().is_some_and(exists) && is_old(&entry.path()) };
-        if gone && fs::symlink_metadata(entry.path()).is_ok_and(|meta| meta.is_dir() && meta.uid() == user) {
+        let gone = if tells_boot {
+            is_gone(name, &entry.path())
+        } else {
+            !name.split('-').next().is_some_and(exists) && is_old(&entry.path())
+        };
+        if gone
+            && fs::symlink_metadata(entry.path())
+                .is_ok_and(|meta| meta.is_dir() && meta.uid() == user)
+        {
             // A leftover directory is harmless.
             let _ = fs::remove_dir_all(entry.path());
         }
@@ -136,11 +153,15 @@ fn exists(id: &str) -> bool {
     Path::new("/proc").join(id).exists()
 }
 
-/// Removes the temporary files that dead processes registered as links in `folder`, and those links.
+/// Removes the temporary files that dead processes registered as links in `folder`, and those
+/// links.
 fn clear_in(folder: &Path) {
     for link in fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()) {
-        let name = link.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
-        let Some(path) = fs::read_link(&link).ok().filter(|_| is_gone(&name, &link)) else { continue };
+        let name =
+            link.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
+        let Some(path) = fs::read_link(&link).ok().filter(|_| is_gone(&name, &link)) else {
+            continue;
+        };
         let gone = match fs::remove_file(&path) {
             Err(e) if e.kind() != std::io::ErrorKind::NotFound => Err(e),
             _ => Ok(()),
@@ -176,7 +197,11 @@ mod tests {
         let of_older_version = format!("{}-1-{}", child.id(), boot());
         let of_container = format!("{}-1-{}.1", child.id(), boot());
         let without_processes = format!("{}-0-.", child.id());
-        let of_other_boot = format!("{}-{}-00000000", std::process::id(), run_lock::began(std::process::id()).expect("it runs"));
+        let of_other_boot = format!(
+            "{}-{}-00000000",
+            std::process::id(),
+            run_lock::began(std::process::id()).expect("it runs")
+        );
         let all = [
             (process_tag(), "living"),
             (&of_container, "in a container"),
@@ -189,9 +214,11 @@ mod tests {
             fs::write(file(name), "x").expect("written");
             std::os::unix::fs::symlink(file(name), links.join(format!("{owner}-0"))).expect("made");
         }
-        std::os::unix::fs::symlink(file("never made"), links.join(format!("{of_dead}-1"))).expect("made");
+        std::os::unix::fs::symlink(file("never made"), links.join(format!("{of_dead}-1")))
+            .expect("made");
         clear_in(&links);
-        let left: Vec<&str> = all.iter().map(|(_, name)| *name).filter(|name| file(name).exists()).collect();
+        let left: Vec<&str> =
+            all.iter().map(|(_, name)| *name).filter(|name| file(name).exists()).collect();
         assert_eq!(left, ["living", "in a container", "without processes"]);
         assert_eq!(fs::read_dir(&links).expect("there").count(), 3);
     }

@@ -30,12 +30,13 @@ pub fn place() -> Option<PathBuf> {
     store::place("handlers.json")
 }
 
-/// Returns the handlers that earlier runs notified but did not run. An unreadable file yields none and a notice, and is set aside if the
-/// run `changes` the host.
+/// Returns the handlers that earlier runs notified but did not run. An unreadable file yields none
+/// and a notice, and is set aside if the run `changes` the host.
 pub fn known(changes: bool) -> Vec<PendingHandler> {
     let Some(file) = place() else { return Vec::new() };
     read(&file).unwrap_or_else(|why| {
-        let why = format!("which handlers earlier runs notified and did not come to is not known: {why}");
+        let why =
+            format!("which handlers earlier runs notified and did not come to is not known: {why}");
         // Report the problem even if the file cannot be moved.
         if !changes || store::set_aside(&file, &why).is_err() {
             store::note(why);
@@ -63,7 +64,11 @@ pub fn settle(file: &Path, done: &[PendingHandler]) -> Result<(), String> {
 
 /// Merges the log, if there is one, into the file.
 pub(crate) fn merge_log(file: &Path) -> Result<(), String> {
-    if log_of(file).exists() { store::locked(file, |directory| merge(file, directory, None)) } else { Ok(()) }
+    if log_of(file).exists() {
+        store::locked(file, |directory| merge(file, directory, None))
+    } else {
+        Ok(())
+    }
 }
 
 fn log_of(file: &Path) -> PathBuf {
@@ -72,7 +77,8 @@ fn log_of(file: &Path) -> PathBuf {
 
 fn read(file: &Path) -> Result<Vec<PendingHandler>, String> {
     // The log comes first, in case another agent is merging it. Applying it twice does no harm.
-    let updates = read_log(file).map_err(|error| format!("{} cannot be read: {error}", log_of(file).display()))?;
+    let updates = read_log(file)
+        .map_err(|error| format!("{} cannot be read: {error}", log_of(file).display()))?;
     let mut handlers = store::read(file)?;
     apply(&mut handlers, updates);
     Ok(handlers)
@@ -80,8 +86,12 @@ fn read(file: &Path) -> Result<Vec<PendingHandler>, String> {
 
 fn read_log(file: &Path) -> io::Result<Vec<Update>> {
     match fs::read(log_of(file)) {
-        // A line is only incomplete if the agent died while writing it, before the change that it announces.
-        Ok(log) => Ok(log.split(|byte| *byte == b'\n').filter_map(|line| serde_json::from_slice(line).ok()).collect()),
+        // A line is only incomplete if the agent died while writing it, before the change that it
+        // announces.
+        Ok(log) => Ok(log
+            .split(|byte| *byte == b'\n')
+            .filter_map(|line| serde_json::from_slice(line).ok())
+            .collect()),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
         Err(error) => Err(error),
     }
@@ -91,8 +101,12 @@ fn apply(handlers: &mut Vec<PendingHandler>, updates: Vec<Update>) {
     let mut pending: HashSet<PendingHandler> = handlers.iter().cloned().collect();
     for update in updates {
         match update {
-            Update::Add(added) => handlers.extend(added.into_iter().filter(|handler| pending.insert(handler.clone()))),
-            Update::Remove(removed) => removed.iter().for_each(|handler| _ = pending.remove(handler)),
+            Update::Add(added) => {
+                handlers.extend(added.into_iter().filter(|handler| pending.insert(handler.clone())))
+            }
+            Update::Remove(removed) => {
+                removed.iter().for_each(|handler| _ = pending.remove(handler))
+            }
         }
     }
     handlers.retain(|handler| pending.remove(handler));
@@ -105,7 +119,8 @@ fn update(file: &Path, update: Update) -> Result<(), String> {
         if file_bytes <= SMALL_FILE_BYTES && log_bytes == 0 {
             return merge(file, directory, Some(update));
         }
-        let mut log = OpenOptions::new().append(true).create(true).mode(0o600).open(log_of(file))?;
+        let mut log =
+            OpenOptions::new().append(true).create(true).mode(0o600).open(log_of(file))?;
         log.write_all(&[b"\n", &serde_json::to_vec(&update)?[..]].concat())?;
         log.sync_data()?;
         if log_bytes == 0 {
@@ -117,7 +132,13 @@ fn update(file: &Path, update: Update) -> Result<(), String> {
 
 fn merge(file: &Path, directory: &File, last: Option<Update>) -> io::Result<()> {
     let updates = read_log(file)?.into_iter().chain(last).collect();
-    store::rewrite_locked(file, directory, |handlers| apply(handlers, updates), Vec::is_empty, true)?;
+    store::rewrite_locked(
+        file,
+        directory,
+        |handlers| apply(handlers, updates),
+        Vec::is_empty,
+        true,
+    )?;
     match fs::remove_file(log_of(file)) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
         _ => Ok(()),
@@ -129,7 +150,12 @@ mod tests {
     use super::*;
 
     fn owed(handler: &str) -> PendingHandler {
-        PendingHandler { host: "web".into(), play: "p".into(), handler: handler.into(), run: String::new() }
+        PendingHandler {
+            host: "web".into(),
+            play: "p".into(),
+            handler: handler.into(),
+            run: String::new(),
+        }
     }
 
     #[test]
@@ -155,14 +181,24 @@ mod tests {
     fn a_large_file_is_updated_through_its_log() {
         let dir = tempfile::tempdir().expect("a directory");
         let file = dir.path().join("handlers.json");
-        let all: Vec<PendingHandler> = (0..300).map(|number| owed(&format!("Reload {number}"))).collect();
+        let all: Vec<PendingHandler> =
+            (0..300).map(|number| owed(&format!("Reload {number}"))).collect();
         add(&file, &all[..200]).expect("written");
         let before = fs::read(&file).expect("written");
-        all[200..].iter().for_each(|handler| add(&file, std::slice::from_ref(handler)).expect("appended"));
+        all[200..]
+            .iter()
+            .for_each(|handler| add(&file, std::slice::from_ref(handler)).expect("appended"));
         assert_eq!(fs::read(&file).expect("written"), before);
 
-        OpenOptions::new().append(true).open(log_of(&file)).expect("a log").write_all(b"\n{\"add\":[{").expect("an incomplete line");
-        all[..290].iter().for_each(|handler| settle(&file, std::slice::from_ref(handler)).expect("appended"));
+        OpenOptions::new()
+            .append(true)
+            .open(log_of(&file))
+            .expect("a log")
+            .write_all(b"\n{\"add\":[{")
+            .expect("an incomplete line");
+        all[..290]
+            .iter()
+            .for_each(|handler| settle(&file, std::slice::from_ref(handler)).expect("appended"));
         assert_eq!(read(&file).expect("readable"), all[290..]);
         merge_log(&file).expect("merged");
         assert_eq!(store::read::<Vec<PendingHandler>>(&file).expect("readable"), all[290..]);

@@ -35,10 +35,9 @@ impl PrivateFolder {
     fn below(base: &Path) -> Result<PrivateFolder, ModuleError> {
         use std::os::unix::fs::DirBuilderExt;
         let folder = base.join(super::leftovers::name());
-        std::fs::DirBuilder::new()
-            .mode(0o700)
-            .create(&folder)
-            .map_err(|e| ModuleError::failed(format!("cannot make the folder {}: {e}", folder.display())))?;
+        std::fs::DirBuilder::new().mode(0o700).create(&folder).map_err(|e| {
+            ModuleError::failed(format!("cannot make the folder {}: {e}", folder.display()))
+        })?;
         Ok(PrivateFolder(folder))
     }
 }
@@ -53,6 +52,11 @@ impl Drop for PrivateFolder {
 pub(crate) fn write_program(file: &Path, content: &[u8]) -> Result<(), ModuleError> {
     use std::io::Write;
     use std::os::unix::fs::OpenOptionsExt;
-    let written = std::fs::OpenOptions::new().write(true).create_new(true).mode(0o700).open(file).and_then(|mut f| f.write_all(content));
+    let written = std::fs::OpenOptions::new()
+        .write(true)
+        .create_new(true)
+        .mode(0o700)
+        .open(file)
+        .and_then(|mut f| f.write_all(content));
     written.map_err(|e| ModuleError::failed(format!("cannot write {}: {e}", file.display())))
 }

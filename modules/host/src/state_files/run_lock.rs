@@ -63,17 +63,20 @@ const ANCESTORS_VARIABLE: &str = "ENGINE_AROUND";
 /// The sockets that show that this process is alive, one for each run that it serves.
 static LIVENESS_SOCKETS: Mutex<Vec<(String, UnixDatagram)>> = Mutex::new(Vec::new());
 
-/// Returns the abstract socket address that shows that a process of a run is alive; it vanishes with the process.
+/// Returns the abstract socket address that shows that a process of a run is alive; it vanishes
+/// with the process.
 fn liveness_address(run: &str, process: u32) -> io::Result<SocketAddr> {
     placeless(format!("engine {} {process}", run.chars().take(40).collect::<String>()))
 }
 
-/// Binds an abstract socket by which others can see, without `/proc`, that this process is alive and works for `run`.
+/// Binds an abstract socket by which others can see, without `/proc`, that this process is alive
+/// and works for `run`.
 pub fn show(run: &str) {
     let mut signs = LIVENESS_SOCKETS.lock().unwrap_or_else(PoisonError::into_inner);
     if signs.iter().all(|(known, _)| known != run) {
         // If binding fails, other processes must rely on `/proc`.
-        let socket = liveness_address(run, std::process::id()).and_then(|name| UnixDatagram::bind_addr(&name));
+        let socket = liveness_address(run, std::process::id())
+            .and_then(|name| UnixDatagram::bind_addr(&name));
         signs.extend(socket.ok().map(|socket| (run.to_owned(), socket)));
     }
 }
@@ -85,7 +88,9 @@ fn place() -> Option<PathBuf> {
 /// Takes the lock for a run until [`release`], unless another run holds it.
 pub fn take(claim: &RunIdentity) -> LockAnswer {
     match place().map_or(Ok(None), |file| take_in(&file, claim, Processes(Path::new(PROC_PATH)))) {
-        Ok(Some(Held { claim, doing, .. })) => LockAnswer { holder: Some(claim), doing, ..LockAnswer::default() },
+        Ok(Some(Held { claim, doing, .. })) => {
+            LockAnswer { holder: Some(claim), doing, ..LockAnswer::default() }
+        }
         Ok(None) => LockAnswer::default(),
         Err(why) => LockAnswer { trouble: Some(why), ..LockAnswer::default() },
     }
@@ -109,27 +114,43 @@ fn amend(with: impl FnOnce(&mut Vec<Held>)) {
 
 /// Refreshes this process's heartbeat in the lock file.
 pub fn hear() {
-    amend(|all| all.iter_mut().filter(|held| held.process == std::process::id()).for_each(|held| held.heard = now()));
+    amend(|all| {
+        all.iter_mut()
+            .filter(|held| held.process == std::process::id())
+            .for_each(|held| held.heard = now())
+    });
 }
 
-/// Marks this process's lock entry as exempt from the heartbeat timeout, so that it can finish its work although its controller is gone.
+/// Marks this process's lock entry as exempt from the heartbeat timeout, so that it can finish its
+/// work although its controller is gone.
 pub fn finish() {
     let own = std::process::id();
     amend(|all| {
-        let doing = all.iter().find(|held| held.process != own && held.agent == own).and_then(|held| held.doing.clone());
+        let doing = all
+            .iter()
+            .find(|held| held.process != own && held.agent == own)
+            .and_then(|held| held.doing.clone());
         for held in all.iter_mut().filter(|held| held.process == own) {
             (held.heard, held.doing) = (always(), doing.clone());
         }
     });
 }
 
-/// Adds the child process `id`, which must not be interrupted, to the lock file, so that it holds the lock even if this agent is killed.
+/// Adds the child process `id`, which must not be interrupted, to the lock file, so that it holds
+/// the lock even if this agent is killed.
 pub(crate) fn work_begins(id: u32, program: &str) {
     let own = std::process::id();
     amend(|all| {
         if let Some(held) = all.iter().find(|held| held.process == own).cloned() {
             let began = began(id).unwrap_or_default();
-            all.push(Held { process: id, began, heard: always(), doing: Some(program.to_owned()), agent: own, ..held });
+            all.push(Held {
+                process: id,
+                began,
+                heard: always(),
+                doing: Some(program.to_owned()),
+                agent: own,
+                ..held
+            });
         }
     });
 }
@@ -149,33 +170,53 @@ pub(crate) fn now() -> u64 {
     rustix::time::clock_gettime(rustix::time::ClockId::Monotonic).tv_sec.unsigned_abs()
 }
 
-/// Kills a lock holder that has had no heartbeat for `HEARTBEAT_TIMEOUT_SECS` seconds, and returns true if it did. A
-/// holder with a running child is spared, because its controller may only be suspended.
+/// Kills a lock holder that has had no heartbeat for `HEARTBEAT_TIMEOUT_SECS` seconds, and returns
+/// true if it did. A holder with a running child is spared, because its controller may only be
+/// suspended.
 fn kill_if_stale(held: &Held, processes: Processes<'_>) -> bool {
-    let deaf =
-        to_pid(held.process).filter(|_| held.process != std::process::id() && now().saturating_sub(held.heard) > HEARTBEAT_TIMEOUT_SECS);
+    let deaf = to_pid(held.process).filter(|_| {
+        held.process != std::process::id()
+            && now().saturating_sub(held.heard) > HEARTBEAT_TIMEOUT_SECS
+    });
     let deaf = deaf.filter(|_| processes.tell() && !processes.works(held.process));
     deaf.is_some_and(|id| rustix::process::kill_process(id, rustix::process::Signal::KILL).is_ok())
 }
 
-/// Takes the lock in `file` for a run, after dropping dead and stale holders. Returns the entry of another run that holds it, or `None` on
-/// success.
-fn take_in(file: &Path, claim: &RunIdentity, processes: Processes<'_>) -> Result<Option<Held>, String> {
+/// Takes the lock in `file` for a run, after dropping dead and stale holders. Returns the entry of
+/// another run that holds it, or `None` on success.
+fn take_in(
+    file: &Path,
+    claim: &RunIdentity,
+    processes: Processes<'_>,
+) -> Result<Option<Held>, String> {
     let own = std::process::id();
     let boot = boot();
     let mut holder = None;
     show(&claim.run);
     change(file, |all| {
         // Either process may have been unable to read the boot ID.
-        all.retain(|held| (held.boot == boot || held.boot.is_empty() || boot.is_empty()) && processes.have(held));
+        all.retain(|held| {
+            (held.boot == boot || held.boot.is_empty() || boot.is_empty()) && processes.have(held)
+        });
         // A task may apply playbooks itself. A nested run does not wait for the outer one.
         let around = processes.around(own);
-        let is_same = |held: &&Held| (&held.claim.run, &held.claim.by) == (&claim.run, &claim.by) || around.contains(&held.process);
+        let is_same = |held: &&Held| {
+            (&held.claim.run, &held.claim.by) == (&claim.run, &claim.by)
+                || around.contains(&held.process)
+        };
         all.retain(|held| is_same(&held) || !kill_if_stale(held, processes));
         holder = all.iter().find(|held| !is_same(held)).cloned();
         if holder.is_none() && !all.iter().any(|held| held.process == own) {
             let began = processes.find(own).map_or(0, |process| process.began);
-            all.push(Held { claim: claim.clone(), process: own, began, boot, heard: now(), doing: None, agent: 0 });
+            all.push(Held {
+                claim: claim.clone(),
+                process: own,
+                began,
+                boot,
+                heard: now(),
+                doing: None,
+                agent: 0,
+            });
         }
     })?;
     Ok(holder)
@@ -187,7 +228,9 @@ fn change(file: &Path, with: impl FnOnce(&mut Vec<Held>)) -> Result<(), String> 
 
 /// Returns the kernel's boot id; empty if it cannot be read.
 pub(crate) fn boot() -> String {
-    std::fs::read_to_string("/proc/sys/kernel/random/boot_id").map(|id| id.trim().to_owned()).unwrap_or_default()
+    std::fs::read_to_string("/proc/sys/kernel/random/boot_id")
+        .map(|id| id.trim().to_owned())
+        .unwrap_or_default()
 }
 
 /// Converts a process id to a `Pid`; `None` if it is out of range.
@@ -219,7 +262,9 @@ impl Processes<'_> {
             Some(now) if held.began != 0 => !now.dead && now.began == held.began,
             None if held.began != 0 && self.tell() => false,
             // A program that must not be interrupted was started in its own session.
-            _ if held.agent != 0 => to_pid(held.process).is_some_and(|id| rustix::process::getsid(Some(id)) == Ok(id)),
+            _ if held.agent != 0 => {
+                to_pid(held.process).is_some_and(|id| rustix::process::getsid(Some(id)) == Ok(id))
+            }
             _ => {
                 let answers = |name| UnixDatagram::unbound()?.connect_addr(&name);
                 liveness_address(&held.claim.run, held.process).and_then(answers).is_ok()
@@ -230,35 +275,46 @@ impl Processes<'_> {
     /// Returns true if the process has a live child.
     fn works(self, id: u32) -> bool {
         let all = std::fs::read_dir(self.0).into_iter().flatten().flatten();
-        let mut others = all.filter_map(|entry| self.find(entry.file_name().to_str()?.parse().ok()?));
+        let mut others =
+            all.filter_map(|entry| self.find(entry.file_name().to_str()?.parse().ok()?));
         others.any(|other| other.parent == id && !other.dead)
     }
 
-    /// Returns the ancestors of a process, parent first; without `/proc`, those that the variable `ANCESTORS_VARIABLE` lists.
+    /// Returns the ancestors of a process, parent first; without `/proc`, those that the variable
+    /// `ANCESTORS_VARIABLE` lists.
     fn around(self, id: u32) -> Vec<u32> {
         if !self.tell() {
             let told = std::env::var(ANCESTORS_VARIABLE).unwrap_or_default();
             return told.split(',').filter_map(|id| id.parse().ok()).collect();
         }
-        let parent = |id: &u32| self.find(*id).map(|process| process.parent).filter(|parent| *parent > 0);
+        let parent =
+            |id: &u32| self.find(*id).map(|process| process.parent).filter(|parent| *parent > 0);
         std::iter::successors(parent(&id), parent).collect()
     }
 }
 
 /// Returns a process's start time in ticks since boot; `None` if it has exited.
 pub(crate) fn began(id: u32) -> Option<u64> {
-    Processes(Path::new(PROC_PATH)).find(id).filter(|process| !process.dead).map(|process| process.began)
+    Processes(Path::new(PROC_PATH))
+        .find(id)
+        .filter(|process| !process.dead)
+        .map(|process| process.began)
 }
 
 pub(crate) fn ancestors(id: u32) -> Vec<u32> {
     Processes(Path::new(PROC_PATH)).around(id)
 }
 
-/// Returns the environment variable that lists this process and its ancestors for a task's programs; `None` if they can read `/proc`
-/// instead.
+/// Returns the environment variable that lists this process and its ancestors for a task's
+/// programs; `None` if they can read `/proc` instead.
 pub(crate) fn surroundings() -> Option<(&'static str, String)> {
     let (own, processes) = (std::process::id(), Processes(Path::new(PROC_PATH)));
-    let all = || std::iter::once(own).chain(processes.around(own)).map(|id| id.to_string()).collect::<Vec<_>>();
+    let all = || {
+        std::iter::once(own)
+            .chain(processes.around(own))
+            .map(|id| id.to_string())
+            .collect::<Vec<_>>()
+    };
     (!processes.tell()).then(|| (ANCESTORS_VARIABLE, all().join(",")))
 }
 
@@ -267,15 +323,29 @@ mod tests {
     use super::*;
 
     fn claim(run: &str) -> RunIdentity {
-        RunIdentity { run: run.into(), project: "shop".into(), by: "me@here".into(), since: "now".into() }
+        RunIdentity {
+            run: run.into(),
+            project: "shop".into(),
+            by: "me@here".into(),
+            since: "now".into(),
+        }
     }
 
     fn held(run: &str, process: u32, began: u64, boot: &str) -> Held {
-        Held { claim: claim(run), process, began, boot: boot.into(), heard: now(), doing: None, agent: 0 }
+        Held {
+            claim: claim(run),
+            process,
+            began,
+            boot: boot.into(),
+            heard: now(),
+            doing: None,
+            agent: 0,
+        }
     }
 
     fn take_in(file: &Path, claim: &RunIdentity) -> Result<Option<RunIdentity>, String> {
-        super::take_in(file, claim, Processes(Path::new(PROC_PATH))).map(|held| held.map(|held| held.claim))
+        super::take_in(file, claim, Processes(Path::new(PROC_PATH)))
+            .map(|held| held.map(|held| held.claim))
     }
 
     fn process(id: u32) -> Option<Process> {
@@ -289,7 +359,8 @@ mod tests {
     fn child_of(id: u32) -> rustix::process::Pid {
         let all = std::fs::read_dir("/proc").expect("there").flatten();
         let mut ids = all.filter_map(|entry| entry.file_name().to_str()?.parse::<i32>().ok());
-        let child = ids.find(|other| process(other.unsigned_abs()).is_some_and(|other| other.parent == id));
+        let child =
+            ids.find(|other| process(other.unsigned_abs()).is_some_and(|other| other.parent == id));
         child.and_then(rustix::process::Pid::from_raw).expect("a child")
     }
 
@@ -302,24 +373,41 @@ mod tests {
         assert_eq!(take_in(&file, &claim("two")), Ok(Some(claim("one"))));
         let mut child = std::process::Command::new("sleep").arg("60").spawn().expect("a process");
         let began = |id| process(id).expect("it runs").began;
-        let write = |held: &Held| std::fs::write(&file, serde_json::to_string(&[held]).expect("json")).expect("written");
+        let write = |held: &Held| {
+            std::fs::write(&file, serde_json::to_string(&[held]).expect("json")).expect("written")
+        };
         let alive = held("other", child.id(), began(child.id()), &boot());
         write(&alive);
         assert_eq!(take_in(&file, &claim("two")), Ok(Some(claim("other"))));
-        for gone in [Held { boot: "another".into(), ..alive.clone() }, Held { began: alive.began + 1, ..alive.clone() }] {
+        for gone in [
+            Held { boot: "another".into(), ..alive.clone() },
+            Held { began: alive.began + 1, ..alive.clone() },
+        ] {
             write(&gone);
             assert_eq!(take_in(&file, &claim("two")), Ok(None), "{gone:?}");
         }
-        let mut busy = std::process::Command::new("sh").args(["-c", "sleep 60 & wait"]).spawn().expect("a process");
+        let mut busy = std::process::Command::new("sh")
+            .args(["-c", "sleep 60 & wait"])
+            .spawn()
+            .expect("a process");
         while !works(busy.id()) {
             std::thread::sleep(std::time::Duration::from_millis(5));
         }
         write(&Held { heard: 0, ..held("busy", busy.id(), began(busy.id()), &boot()) });
-        assert_eq!(take_in(&file, &claim("two")), Ok(Some(claim("busy"))), "its run may only sleep");
-        rustix::process::kill_process(child_of(busy.id()), rustix::process::Signal::KILL).expect("there");
+        assert_eq!(
+            take_in(&file, &claim("two")),
+            Ok(Some(claim("busy"))),
+            "its run may only sleep"
+        );
+        rustix::process::kill_process(child_of(busy.id()), rustix::process::Signal::KILL)
+            .expect("there");
         busy.wait().expect("ended");
         write(&Held { heard: 0, ..alive.clone() });
-        assert_eq!(take_in(&file, &claim("two")), Ok(None), "its run is gone, though it does not know");
+        assert_eq!(
+            take_in(&file, &claim("two")),
+            Ok(None),
+            "its run is gone, though it does not know"
+        );
         child.wait().expect("ended");
         write(&alive);
         assert_eq!(take_in(&file, &claim("two")), Ok(None), "its process was killed");
@@ -333,21 +421,35 @@ mod tests {
         let dir = tempfile::tempdir().expect("a folder");
         let file = dir.path().join("engine/lock.json");
         let nothing = Processes(dir.path());
-        let take_in = |run: &str| super::take_in(&file, &claim(run), nothing).map(|held| held.map(|held| held.claim));
-        let write = |held: &Held| std::fs::write(&file, serde_json::to_string(&[held]).expect("json")).expect("written");
+        let take_in = |run: &str| {
+            super::take_in(&file, &claim(run), nothing).map(|held| held.map(|held| held.claim))
+        };
+        let write = |held: &Held| {
+            std::fs::write(&file, serde_json::to_string(&[held]).expect("json")).expect("written")
+        };
         assert_eq!(take_in("one"), Ok(None));
         let all: Vec<Held> = store::read(&file).expect("written");
         assert_eq!((all.len(), all[0].began), (1, 0), "when it began is not known");
 
         let mut other = std::process::Command::new("sleep").arg("60").spawn().expect("a process");
         let held = |began| held("other", other.id(), began, &boot());
-        let socket = UnixDatagram::bind_addr(&liveness_address("other", other.id()).expect("a name")).expect("free");
+        let socket =
+            UnixDatagram::bind_addr(&liveness_address("other", other.id()).expect("a name"))
+                .expect("free");
         for began in [0, process(other.id()).expect("it runs").began] {
             write(&held(began));
-            assert_eq!(take_in("two"), Ok(Some(claim("other"))), "whether or not it could read when it began");
+            assert_eq!(
+                take_in("two"),
+                Ok(Some(claim("other"))),
+                "whether or not it could read when it began"
+            );
         }
         write(&Held { heard: 0, ..held(0) });
-        assert_eq!(take_in("two"), Ok(Some(claim("other"))), "what it does is not known, so it is not ended");
+        assert_eq!(
+            take_in("two"),
+            Ok(Some(claim("other"))),
+            "what it does is not known, so it is not ended"
+        );
         drop(socket);
         write(&held(0));
         assert_eq!(take_in("two"), Ok(None), "it is gone, and its number may be another's");

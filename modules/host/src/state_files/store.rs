@@ -30,9 +30,11 @@ pub(crate) fn place_until_boot(name: &str) -> Option<PathBuf> {
     state_path("/run", name)
 }
 
-/// Returns `engine/NAME` below `$XDG_STATE_HOME`, else below `roots` for root and `~/.local/state` for others; `None` without a home.
+/// Returns `engine/NAME` below `$XDG_STATE_HOME`, else below `roots` for root and `~/.local/state`
+/// for others; `None` without a home.
 fn state_path(roots: &str, name: &str) -> Option<PathBuf> {
-    let given = |name: &str| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
+    let given =
+        |name: &str| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
     let usual = || match rustix::process::geteuid().is_root() {
         true => Some(PathBuf::from(roots)),
         false => given("HOME").filter(|home| is_own(home)).map(|home| home.join(".local/state")),
@@ -90,7 +92,8 @@ pub(crate) const DAMAGED: &str = ".damaged-";
 /// # Errors
 /// The file cannot be renamed.
 pub(crate) fn set_aside(file: &Path, why: &str) -> io::Result<()> {
-    let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
+    let now =
+        SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
     let mut name = file.as_os_str().to_owned();
     name.push(format!("{DAMAGED}{now}"));
     fs::rename(file, &name)?;
@@ -103,18 +106,27 @@ pub(crate) fn set_aside(file: &Path, why: &str) -> io::Result<()> {
 ///
 /// # Errors
 /// Returns the path and the OS error.
-pub(crate) fn change<T>(file: &Path, with: impl FnOnce(&mut T), is_empty: impl FnOnce(&T) -> bool) -> Result<(), String>
+pub(crate) fn change<T>(
+    file: &Path,
+    with: impl FnOnce(&mut T),
+    is_empty: impl FnOnce(&T) -> bool,
+) -> Result<(), String>
 where
     T: Serialize + DeserializeOwned + Default + Clone + PartialEq,
 {
     rewrite(file, with, is_empty, true)
 }
 
-/// Edits a JSON state file as `change` does, but without syncing; for state that means nothing after a reboot.
+/// Edits a JSON state file as `change` does, but without syncing; for state that means nothing
+/// after a reboot.
 ///
 /// # Errors
 /// As for [`change`].
-pub(crate) fn change_until_boot<T>(file: &Path, with: impl FnOnce(&mut T), is_empty: impl FnOnce(&T) -> bool) -> Result<(), String>
+pub(crate) fn change_until_boot<T>(
+    file: &Path,
+    with: impl FnOnce(&mut T),
+    is_empty: impl FnOnce(&T) -> bool,
+) -> Result<(), String>
 where
     T: Serialize + DeserializeOwned + Default + Clone + PartialEq,
 {
@@ -122,7 +134,12 @@ where
 }
 
 /// Edits a JSON state file atomically under a lock on its directory; `lasts` syncs it to disk.
-fn rewrite<T>(file: &Path, with: impl FnOnce(&mut T), is_empty: impl FnOnce(&T) -> bool, lasts: bool) -> Result<(), String>
+fn rewrite<T>(
+    file: &Path,
+    with: impl FnOnce(&mut T),
+    is_empty: impl FnOnce(&T) -> bool,
+    lasts: bool,
+) -> Result<(), String>
 where
     T: Serialize + DeserializeOwned + Default + Clone + PartialEq,
 {
@@ -130,8 +147,9 @@ where
 }
 
 thread_local! {
-    /// The directories whose locks this thread holds. While the ledger is updated, a module may run a program, which is recorded in
-    /// another file of the same directory; a second `flock` would wait forever.
+    /// The directories whose locks this thread holds. While the ledger is updated, a module may run
+    /// a program, which is recorded in another file of the same directory; a second `flock` would
+    /// wait forever.
     static LOCKED: RefCell<Vec<PathBuf>> = const { RefCell::new(Vec::new()) };
 }
 
@@ -144,8 +162,12 @@ impl Drop for LockedGuard {
     }
 }
 
-/// Runs `work` while holding the lock of the directory that contains `file`. `work` receives the open directory.
-pub(super) fn locked(file: &Path, work: impl FnOnce(&File) -> io::Result<()>) -> Result<(), String> {
+/// Runs `work` while holding the lock of the directory that contains `file`. `work` receives the
+/// open directory.
+pub(super) fn locked(
+    file: &Path,
+    work: impl FnOnce(&File) -> io::Result<()>,
+) -> Result<(), String> {
     let lock_and_work = || -> io::Result<()> {
         let path = file.parent().unwrap_or(Path::new("/"));
         DirBuilder::new().recursive(true).mode(0o755).create(path)?;
@@ -209,16 +231,26 @@ mod tests {
         let dir = tempfile::tempdir().expect("a folder");
         let file = dir.path().join("names.json");
         assert_eq!(read::<Vec<String>>(&file), Ok(Vec::new()), "missing is nothing");
-        for (content, why) in [("", "it is empty"), ("[\"a", "damaged"), ("\0\0\0", "damaged"), ("{\"a\": 1}", "damaged")] {
+        for (content, why) in [
+            ("", "it is empty"),
+            ("[\"a", "damaged"),
+            ("\0\0\0", "damaged"),
+            ("{\"a\": 1}", "damaged"),
+        ] {
             fs::write(&file, content).expect("written");
             let said = read::<Vec<String>>(&file).expect_err("damaged");
             assert!(said.starts_with(&file.display().to_string()) && said.contains(why), "{said}");
-            change(&file, |all: &mut Vec<String>| all.push("new".into()), Vec::is_empty).expect("begun anew");
+            change(&file, |all: &mut Vec<String>| all.push("new".into()), Vec::is_empty)
+                .expect("begun anew");
             assert_eq!(read::<Vec<String>>(&file), Ok(vec!["new".to_string()]));
-            let kept = || fs::read_dir(dir.path()).expect("there").flatten().map(|entry| entry.path());
-            let aside = kept().find(|path| path.display().to_string().contains(DAMAGED)).expect("kept");
+            let kept =
+                || fs::read_dir(dir.path()).expect("there").flatten().map(|entry| entry.path());
+            let aside =
+                kept().find(|path| path.display().to_string().contains(DAMAGED)).expect("kept");
             assert_eq!(fs::read_to_string(&aside).expect("there"), content);
-            assert!(take_notices().iter().any(|notice| notice.contains(&aside.display().to_string())));
+            assert!(
+                take_notices().iter().any(|notice| notice.contains(&aside.display().to_string()))
+            );
             fs::remove_file(aside).expect("there");
         }
         fs::remove_file(&file).expect("there");
@@ -231,7 +263,8 @@ mod tests {
         let dir = tempfile::tempdir().expect("a directory");
         let (outer, inner) = (dir.path().join("outer.json"), dir.path().join("inner.json"));
         let change_both = |numbers: &mut Vec<u8>| {
-            change(&inner, |numbers: &mut Vec<u8>| numbers.push(2), Vec::is_empty).expect("written");
+            change(&inner, |numbers: &mut Vec<u8>| numbers.push(2), Vec::is_empty)
+                .expect("written");
             numbers.push(1);
         };
         change(&outer, change_both, Vec::is_empty).expect("written");

@@ -16,11 +16,27 @@ use std::path::{Path, PathBuf};
 /// The overlay's kind for the signatures that a plan expects on devices.
 const KIND: &str = "device";
 /// libblkid's names for partition table signatures.
-const PARTITION_TABLE_SIGNATURES: [&str; 12] =
-    ["dos", "gpt", "PMBR", "mac", "sun", "sgi", "bsd", "solaris_x86", "unixware", "ultrix", "atari", "aix"];
+const PARTITION_TABLE_SIGNATURES: [&str; 12] = [
+    "dos",
+    "gpt",
+    "PMBR",
+    "mac",
+    "sun",
+    "sgi",
+    "bsd",
+    "solaris_x86",
+    "unixware",
+    "ultrix",
+    "atari",
+    "aix",
+];
 /// The device tags in fstab(5), each with the directory of its udev links.
-const TAGS: [(&str, &str); 4] =
-    [("UUID=", "by-uuid"), ("LABEL=", "by-label"), ("PARTUUID=", "by-partuuid"), ("PARTLABEL=", "by-partlabel")];
+const TAGS: [(&str, &str); 4] = [
+    ("UUID=", "by-uuid"),
+    ("LABEL=", "by-label"),
+    ("PARTUUID=", "by-partuuid"),
+    ("PARTLABEL=", "by-partlabel"),
+];
 
 /// The identity of a device, independent of its name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -56,13 +72,15 @@ impl Device {
         }
     }
 
-    /// Returns the device with this device number; a loop device that covers a whole file counts as that file.
+    /// Returns the device with this device number; a loop device that covers a whole file counts as
+    /// that file.
     pub(crate) fn numbered(number: u64) -> Device {
         let of_loop = |name: &str| fs::read(folder(number).join("loop").join(name)).ok();
         let whole = of_loop("offset").is_some_and(|offset| offset.trim_ascii() == b"0")
             && of_loop("sizelimit").is_some_and(|limit| limit.trim_ascii() == b"0");
         let file = of_loop("backing_file").filter(|_| whole);
-        let file = file.and_then(|path| fs::metadata(OsString::from_vec(path.trim_ascii_end().to_vec())).ok());
+        let file = file
+            .and_then(|path| fs::metadata(OsString::from_vec(path.trim_ascii_end().to_vec())).ok());
         file.map_or(Device::Block(number), |file| Device::Image(file.dev(), file.ino()))
     }
 
@@ -122,7 +140,8 @@ impl Host {
         Device::named(name).or_else(|| {
             // Without udev, there are no links.
             let (tag, _, value) = split_tag(name)?;
-            let said = self.query(&Command::new(["findfs".to_string(), format!("{tag}{value}")])).ok()?;
+            let said =
+                self.query(&Command::new(["findfs".to_string(), format!("{tag}{value}")])).ok()?;
             Device::at(Path::new(said.text().trim())).filter(|_| said.success())
         })
     }
@@ -135,10 +154,18 @@ impl Host {
     /// Returns the path with the kernel's name for a block device, if that path refers to the same
     /// device. Otherwise returns `path`.
     pub fn kernel_name(&self, path: &Path) -> PathBuf {
-        let number = |path: &Path| fs::metadata(path).ok().filter(|there| there.file_type().is_block_device()).map(|there| there.rdev());
+        let number = |path: &Path| {
+            fs::metadata(path)
+                .ok()
+                .filter(|there| there.file_type().is_block_device())
+                .map(|there| there.rdev())
+        };
         let Some(found) = number(path) else { return path.to_path_buf() };
         let told = fs::read_to_string(folder(found).join("uevent")).unwrap_or_default();
-        let name = told.lines().find_map(|line| line.strip_prefix("DEVNAME=")).map(|name| Path::new("/dev").join(name));
+        let name = told
+            .lines()
+            .find_map(|line| line.strip_prefix("DEVNAME="))
+            .map(|name| Path::new("/dev").join(name));
         name.filter(|name| number(name) == Some(found)).unwrap_or_else(|| path.to_path_buf())
     }
 
@@ -153,7 +180,8 @@ impl Host {
         let volume = |name: &str| {
             let (group, volume) = name.strip_suffix(" size")?.split_once('/')?;
             // LVM doubles the hyphens in a name.
-            let mapped = format!("/dev/mapper/{}-{}", group.replace('-', "--"), volume.replace('-', "--"));
+            let mapped =
+                format!("/dev/mapper/{}-{}", group.replace('-', "--"), volume.replace('-', "--"));
             Some(path == format!("/dev/{group}/{volume}") || path == mapped)
         };
         let partition = |name: &str| {
@@ -164,11 +192,20 @@ impl Host {
         // Any volume in a group that the plan creates is new, and is known only after apply.
         let grouped = |name: &str| {
             let group = name.strip_suffix(" devices")?;
-            Some(path.starts_with(&format!("/dev/{group}/")) || path.starts_with(&format!("/dev/mapper/{}-", group.replace('-', "--"))))
+            Some(
+                path.starts_with(&format!("/dev/{group}/"))
+                    || path.starts_with(&format!("/dev/mapper/{}-", group.replace('-', "--"))),
+            )
         };
-        overlay.states_of("volume group").any(|(name, state)| there(state) && grouped(name) == Some(true))
-            || overlay.states_of("logical volume").any(|(name, state)| there(state) && volume(name) == Some(true))
-            || overlay.states_of("partition").any(|(name, state)| there(state) && partition(name) == Some(true))
+        overlay
+            .states_of("volume group")
+            .any(|(name, state)| there(state) && grouped(name) == Some(true))
+            || overlay
+                .states_of("logical volume")
+                .any(|(name, state)| there(state) && volume(name) == Some(true))
+            || overlay
+                .states_of("partition")
+                .any(|(name, state)| there(state) && partition(name) == Some(true))
     }
 
     /// Returns libblkid's names for all signatures on a device, or those that this plan would have
@@ -179,19 +216,28 @@ impl Host {
     pub fn signatures(&mut self, device: &str) -> Result<Vec<String>, ModuleError> {
         let known = Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
         if let Some(planned) = self.remembered(KIND, &known) {
-            return Ok(planned.as_list().unwrap_or_default().iter().map(Value::to_string).collect());
+            return Ok(planned
+                .as_list()
+                .unwrap_or_default()
+                .iter()
+                .map(Value::to_string)
+                .collect());
         }
         if self.is_planned_device(device) {
             return Ok(Vec::new());
         }
         if !self.has_program("wipefs") {
-            return Err(self.missing_program("wipefs", "it tells what is on a device: install the package `util-linux`, or `wipefs`"));
+            return Err(self.missing_program(
+                "wipefs",
+                "it tells what is on a device: install the package `util-linux`, or `wipefs`",
+            ));
         }
         let said = self.query(&Command::new(["wipefs", "--parsable", "--", device]))?;
         Ok(parse_signatures(&said.require(&format!("cannot tell what is on {device}"))?.text()))
     }
 
-    /// Returns true if this plan has rewritten the device's signatures, as by making a new file system on it.
+    /// Returns true if this plan has rewritten the device's signatures, as by making a new file
+    /// system on it.
     pub(super) fn is_planned_empty(&mut self, device: &str) -> bool {
         let known = Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
         self.remembered(KIND, &known).is_some()
@@ -201,7 +247,8 @@ impl Host {
     /// yet.
     pub fn is_planned_physical(&mut self, device: &str) -> bool {
         let known = Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
-        self.remembered(KIND, &known).is_some_and(|planned| planned == Value::list([Value::str("LVM2_member")]))
+        self.remembered(KIND, &known)
+            .is_some_and(|planned| planned == Value::list([Value::str("LVM2_member")]))
     }
 
     /// Records in a plan's overlay the signatures that a device will have.
@@ -221,8 +268,11 @@ impl Host {
         if found.is_empty() || force {
             return Ok(found);
         }
-        let failure = Failure::new(format!("{device} is not empty: it holds {}", described(&found)));
-        Err(self.unless_prevented(failure.hint("is it the right device? `force: true` gives up what is on it")))
+        let failure =
+            Failure::new(format!("{device} is not empty: it holds {}", described(&found)));
+        Err(self.unless_prevented(
+            failure.hint("is it the right device? `force: true` gives up what is on it"),
+        ))
     }
 
     /// Fails if a device or one of its partitions is mounted, used as swap or part of another
@@ -233,7 +283,8 @@ impl Host {
     pub fn require_unused(&mut self, device: &str) -> Result<(), ModuleError> {
         let Some(why) = self.use_of(device) else { return Ok(()) };
         let failure = Failure::new(format!("{device} is in use: {why}"));
-        Err(self.unless_prevented(failure.hint("take it out of use first, if it is the right device")))
+        Err(self
+            .unless_prevented(failure.hint("take it out of use first, if it is the right device")))
     }
 
     /// Describes how a device or image file is in use (mounted, swap, part of another device);
@@ -248,10 +299,13 @@ impl Host {
             return Some("it is used as swap".into());
         }
         // Check the loop devices backed by all or part of the file.
-        let loops = fs::read_dir("/sys/block").into_iter().flatten().flatten().map(|entry| entry.path());
+        let loops =
+            fs::read_dir("/sys/block").into_iter().flatten().flatten().map(|entry| entry.path());
         let shows = |path: &PathBuf| {
             let file = fs::read(path.join("loop/backing_file")).ok();
-            let file = file.and_then(|name| fs::metadata(OsString::from_vec(name.trim_ascii_end().to_vec())).ok());
+            let file = file.and_then(|name| {
+                fs::metadata(OsString::from_vec(name.trim_ascii_end().to_vec())).ok()
+            });
             file.is_some_and(|file| (file.dev(), file.ino()) == (there.dev(), there.ino()))
         };
         let numbers: Vec<u64> = loops.filter(shows).filter_map(|path| number_in(&path)).collect();
@@ -264,15 +318,22 @@ impl Host {
     /// # Errors
     /// The message names the mount point.
     pub fn require_unmounted(&mut self, device: &str) -> Result<(), ModuleError> {
-        let mut pending: Vec<u64> =
-            fs::metadata(device).ok().filter(|there| there.file_type().is_block_device()).map(|there| there.rdev()).into_iter().collect();
+        let mut pending: Vec<u64> = fs::metadata(device)
+            .ok()
+            .filter(|there| there.file_type().is_block_device())
+            .map(|there| there.rdev())
+            .into_iter()
+            .collect();
         let mounts = mount_points();
         while let Some(number) = pending.pop() {
             if let Some(how) = self.direct_use(number, &mounts) {
                 let failure = Failure::new(format!("cannot remove {device}: it is {how}"));
-                return Err(self.unless_prevented(failure.hint("take it out of use first, if it is the right one")));
+                return Err(self.unless_prevented(
+                    failure.hint("take it out of use first, if it is the right one"),
+                ));
             }
-            let holders = fs::read_dir(folder(number).join("holders")).into_iter().flatten().flatten();
+            let holders =
+                fs::read_dir(folder(number).join("holders")).into_iter().flatten().flatten();
             pending.extend(holders.filter_map(|holder| number_in(&holder.path())));
         }
         Ok(())
@@ -301,27 +362,42 @@ impl Host {
         if let Some(how) = self.direct_use(number, mounts) {
             return Some(format!("{it} is {how}"));
         }
-        if let Some(holder) = fs::read_dir(folder.join("holders")).into_iter().flatten().flatten().next() {
+        if let Some(holder) =
+            fs::read_dir(folder.join("holders")).into_iter().flatten().flatten().next()
+        {
             let holder = holder.file_name().to_string_lossy().into_owned();
             let mapped = fs::read_to_string(format!("/sys/class/block/{holder}/dm/name"));
-            return Some(format!("{it} is part of {}", mapped.map_or(holder, |name| name.trim_end().to_string())));
+            return Some(format!(
+                "{it} is part of {}",
+                mapped.map_or(holder, |name| name.trim_end().to_string())
+            ));
         }
         let parts = fs::read_dir(&folder).into_iter().flatten().flatten().map(|entry| entry.path());
-        let parts: Vec<u64> = parts.filter(|path| path.join("partition").exists()).filter_map(|path| number_in(&path)).collect();
-        if let Some(found) = parts.into_iter().find_map(|part| self.use_of_number(part, mounts, false)) {
+        let parts: Vec<u64> = parts
+            .filter(|path| path.join("partition").exists())
+            .filter_map(|path| number_in(&path))
+            .collect();
+        if let Some(found) =
+            parts.into_iter().find_map(|part| self.use_of_number(part, mounts, false))
+        {
             return Some(found);
         }
         let is_planned = |state: &Value| matches!(state, Value::Null);
-        let unmounts = !self.is_live() && self.overlay().states_of("mount").any(|(_, state)| is_planned(state));
+        let unmounts = !self.is_live()
+            && self.overlay().states_of("mount").any(|(_, state)| is_planned(state));
         // An exclusive open fails if the device is in use, which reveals mounts that this process
         // cannot see.
-        let alone =
-            fs::OpenOptions::new().read(true).custom_flags(rustix::fs::OFlags::EXCL.bits() as i32).open(Path::new("/dev").join(&name));
+        let alone = fs::OpenOptions::new()
+            .read(true)
+            .custom_flags(rustix::fs::OFlags::EXCL.bits() as i32)
+            .open(Path::new("/dev").join(&name));
         let busy = alone.is_err_and(|error| error.kind() == std::io::ErrorKind::ResourceBusy);
-        (whole && busy && !unmounts).then(|| "the kernel has it in use, perhaps mounted in a container".to_string())
+        (whole && busy && !unmounts)
+            .then(|| "the kernel has it in use, perhaps mounted in a container".to_string())
     }
 
-    /// Returns the failure as an error, or as unknown in a plan where an earlier action with unknown effects may prevent it.
+    /// Returns the failure as an error, or as unknown in a plan where an earlier action with
+    /// unknown effects may prevent it.
     pub fn unless_prevented(&mut self, failure: Failure) -> ModuleError {
         match self.may_still_come(HostObject::Other) {
             Some(why) => ModuleError::Unknown(format!("now: {} ({why})", failure.message)),
@@ -340,7 +416,10 @@ fn number_in(path: &Path) -> Option<u64> {
 /// Returns true if a file or device is in use as swap.
 fn is_swap(there: &fs::Metadata) -> bool {
     let table = fs::read("/proc/swaps").unwrap_or_default();
-    let names = table.split(|byte| *byte == b'\n').skip(1).filter_map(|line| line.split(|byte| byte.is_ascii_whitespace()).next());
+    let names = table
+        .split(|byte| *byte == b'\n')
+        .skip(1)
+        .filter_map(|line| line.split(|byte| byte.is_ascii_whitespace()).next());
     let mut swaps = names.filter_map(|name| fs::metadata(OsString::from_vec(unescaped(name))).ok());
     swaps.any(|swap| match there.file_type().is_block_device() {
         true => swap.rdev() == there.rdev() && swap.file_type().is_block_device(),
@@ -356,10 +435,16 @@ mod tests {
     #[test]
     fn what_wipefs_lists() {
         // The formats of util-linux 2.38 and 2.23.
-        assert_eq!(parse_signatures("0x438,a66f,,ext4\n0x1fe,,,dos\n0x200,,,dos\n"), ["ext4", "dos"]);
+        assert_eq!(
+            parse_signatures("0x438,a66f,,ext4\n0x1fe,,,dos\n0x200,,,dos\n"),
+            ["ext4", "dos"]
+        );
         assert_eq!(parse_signatures("# offset,uuid,label,type\n0xff6,d804,,swap\n"), ["swap"]);
         assert_eq!(parse_signatures(""), [""; 0]);
-        assert_eq!(described(&["dos".into(), "ext4".into()]), "a table of partitions (dos) and ext4");
+        assert_eq!(
+            described(&["dos".into(), "ext4".into()]),
+            "a table of partitions (dos) and ext4"
+        );
     }
 
     #[test]

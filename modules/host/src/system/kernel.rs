@@ -6,8 +6,15 @@ use protocol::outcome::ModuleError;
 use protocol::value::Value;
 
 impl Host {
-    /// Sets a kernel parameter with `sysctl -w` and returns the output; `None` in a plan. With `record`, records the change from `before`.
-    pub fn set_parameter(&mut self, name: &str, before: &str, value: &str, record: bool) -> Result<Option<Output>, ModuleError> {
+    /// Sets a kernel parameter with `sysctl -w` and returns the output; `None` in a plan. With
+    /// `record`, records the change from `before`.
+    pub fn set_parameter(
+        &mut self,
+        name: &str,
+        before: &str,
+        value: &str,
+        record: bool,
+    ) -> Result<Option<Output>, ModuleError> {
         const KIND: &str = "parameter";
         if self.remembered(KIND, name).is_some_and(|v| v == Value::str(value)) {
             return Ok(None);
@@ -35,6 +42,7 @@ impl Host {
             return Ok(());
         }
         self.require_approval()?;
-        rustix::system::sethostname(name.as_bytes()).map_err(|e| ModuleError::failed(format!("cannot set the host's name to {name}: {e}")))
+        rustix::system::sethostname(name.as_bytes())
+            .map_err(|e| ModuleError::failed(format!("cannot set the host's name to {name}: {e}")))
     }
 }

@@ -18,7 +18,8 @@ impl Mounts<'_> {
     pub(super) fn is_other(&mut self, now: &Mounted, line: &Line, renamed: bool) -> bool {
         let path = Path::new(&line.path);
         if self.host.remembered(KIND, &line.path).is_some() {
-            return now.source != line.source && !self.host.is_one_device(&now.source, &line.source);
+            return now.source != line.source
+                && !self.host.is_one_device(&now.source, &line.source);
         }
         let point = topmost_mount(path);
         if line.bind() {
@@ -32,7 +33,9 @@ impl Mounts<'_> {
         if NETWORK_FS_TYPES.contains(&now.fstype.as_str()) {
             return named(&now.source) != named(&line.source);
         }
-        let Some(point) = point.filter(|point| device_parts(point.device).0 != 0 || now.source.starts_with("/dev/")) else {
+        let Some(point) = point
+            .filter(|point| device_parts(point.device).0 != 0 || now.source.starts_with("/dev/"))
+        else {
             return false;
         };
         let there = match device_parts(point.device).0 {
@@ -42,7 +45,10 @@ impl Mounts<'_> {
         match self.host.device(&line.source) {
             // Only a subdirectory is mounted instead of the whole file system. This is normal for
             // btrfs subvolumes.
-            Some(wanted) => there.is_some_and(|there| there != wanted) || point.root != Path::new("/") && now.fstype != "btrfs",
+            Some(wanted) => {
+                there.is_some_and(|there| there != wanted)
+                    || point.root != Path::new("/") && now.fstype != "btrfs"
+            }
             None => renamed && now.source != line.source,
         }
     }
@@ -59,8 +65,15 @@ impl Mounts<'_> {
     /// Fails if other file systems are mounted below `path`.
     pub(super) fn require_nothing_below(&mut self, path: &Path) -> Result<(), ModuleError> {
         let at = std::fs::canonicalize(path).unwrap_or_else(|_| path.to_path_buf());
-        let Some(below) = self.host.mounts_within(&at).into_iter().find(|other| *other != at) else { return Ok(()) };
-        let failure = Failure::new(format!("cannot unmount {}: {} is mounted below it", path.display(), below.display()));
+        let Some(below) = self.host.mounts_within(&at).into_iter().find(|other| *other != at)
+        else {
+            return Ok(());
+        };
+        let failure = Failure::new(format!(
+            "cannot unmount {}: {} is mounted below it",
+            path.display(),
+            below.display()
+        ));
         Err(self.host.unless_prevented(failure.hint("unmount that first")))
     }
 
@@ -68,10 +81,14 @@ impl Mounts<'_> {
     pub(super) fn require_source(&mut self, line: &Line) -> Result<(), ModuleError> {
         let source = &line.source;
         let is_path = line.bind() && source.starts_with('/') || source.starts_with("/dev/");
-        if !is_path || self.host.is_planned_device(source) || self.host.files().stat_followed(Path::new(source))?.is_some() {
+        if !is_path
+            || self.host.is_planned_device(source)
+            || self.host.files().stat_followed(Path::new(source))?.is_some()
+        {
             return Ok(());
         }
-        let failure = Failure::new(format!("cannot mount {source} at {}: it does not exist", line.path));
+        let failure =
+            Failure::new(format!("cannot mount {source} at {}: it does not exist", line.path));
         Err(self.host.unless_prevented(failure.hint("is its name right, and is it made before?")))
     }
 
@@ -90,10 +107,15 @@ impl Mounts<'_> {
             return Ok(());
         }
         if line.bind() {
-            source = std::fs::canonicalize(&source).map_or(source, |real| real.display().to_string());
+            source =
+                std::fs::canonicalize(&source).map_or(source, |real| real.display().to_string());
         }
-        let doing = format!("{} stays as it is mounted: {} cannot take its place", line.path, line.source);
-        self.act(&["mount", "-t", &line.fstype, "-o", &line.options, "--", &source, &place], &doing)?;
+        let doing =
+            format!("{} stays as it is mounted: {} cannot take its place", line.path, line.source);
+        self.act(
+            &["mount", "-t", &line.fstype, "-o", &line.options, "--", &source, &place],
+            &doing,
+        )?;
         self.act(&["umount", "--", &place], &format!("cannot unmount {place} again"))
     }
 }
@@ -111,11 +133,17 @@ struct TestMountPoint(PathBuf);
 impl TestMountPoint {
     fn new() -> Result<TestMountPoint, ModuleError> {
         use std::os::unix::fs::DirBuilderExt;
-        let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default().as_nanos();
-        let base = ["/run", "/tmp"].into_iter().find(|base| Path::new(base).is_dir()).unwrap_or("/");
+        let now = std::time::SystemTime::now()
+            .duration_since(std::time::UNIX_EPOCH)
+            .unwrap_or_default()
+            .as_nanos();
+        let base =
+            ["/run", "/tmp"].into_iter().find(|base| Path::new(base).is_dir()).unwrap_or("/");
         let path = Path::new(base).join(format!("engine-mount-{}-{now}", std::process::id()));
         let made = std::fs::DirBuilder::new().mode(0o700).create(&path);
-        made.map_err(|e| ModuleError::failed(format!("cannot make the folder {}: {e}", path.display())))?;
+        made.map_err(|e| {
+            ModuleError::failed(format!("cannot make the folder {}: {e}", path.display()))
+        })?;
         Ok(TestMountPoint(path))
     }
 }

@@ -1,4 +1,5 @@
-//! Compares mount options with those in force. Only options that the kernel reports reliably are compared.
+//! Compares mount options with those in force. Only options that the kernel reports reliably are
+//! compared.
 
 use super::mounts::Mounted;
 
@@ -20,16 +21,18 @@ const READ_ONLY_TYPES: [&str; 5] = ["iso9660", "udf", "squashfs", "erofs", "cram
 /// The kernel rounds the size of a tmpfs up to whole pages.
 const MAX_PAGE_BYTES: u64 = 64 << 10;
 
-/// Returns those of the `wanted` options that are not in force. `defaults` asks for nothing: lifting a restriction that an administrator
-/// or the kernel has added is not safe.
+/// Returns those of the `wanted` options that are not in force. `defaults` asks for nothing:
+/// lifting a restriction that an administrator or the kernel has added is not safe.
 pub(super) fn not_in_force<'a>(mounted: &Mounted, wanted: &'a str) -> Vec<&'a str> {
     let is_bind = wanted.split(',').any(|option| matches!(option, "bind" | "rbind"));
     let mut missing = Vec::new();
     for (flag, opposites) in FLAGS {
         let Some(option) = deciding_option(wanted, flag, opposites) else { continue };
-        let is_set = deciding_option(&mounted.options, flag, opposites).is_some_and(|found| !opposites.contains(&found));
+        let is_set = deciding_option(&mounted.options, flag, opposites)
+            .is_some_and(|found| !opposites.contains(&found));
         // `sync` belongs to the file system, which a bind mount shares with its source.
-        let is_fixed = flag == "sync" && is_bind || option == "rw" && READ_ONLY_TYPES.contains(&mounted.fstype.as_str());
+        let is_fixed = flag == "sync" && is_bind
+            || option == "rw" && READ_ONLY_TYPES.contains(&mounted.fstype.as_str());
         if is_set == opposites.contains(&option) && !is_fixed && !missing.contains(&option) {
             missing.push(option);
         }
@@ -53,7 +56,11 @@ fn deciding_option<'a>(options: &'a str, flag: &str, opposites: &[&str]) -> Opti
     };
     // The kernel prefers `strictatime` to `noatime` in any order.
     let strict = options.split(',').find(|option| flag == "noatime" && *option == "strictatime");
-    strict.or_else(|| options.rsplit(',').find(|option| *option == flag || opposites.contains(option) || implies(option)))
+    strict.or_else(|| {
+        options
+            .rsplit(',')
+            .find(|option| *option == flag || opposites.contains(option) || implies(option))
+    })
 }
 
 /// Returns the `size` option and its value in bytes; `None` for a percentage.
@@ -88,8 +95,17 @@ mod tests {
             ("tmpfs", "rw,size=8192k", "size=1g", "size=1g"),
             ("tmpfs", "rw,size=8192k", "size=10%", ""),
         ] {
-            let mounted = Mounted { path: "/mnt".into(), source: "x".into(), fstype: fstype.into(), options: current.into() };
-            assert_eq!(not_in_force(&mounted, wanted).join(","), expected, "{current} and {wanted}");
+            let mounted = Mounted {
+                path: "/mnt".into(),
+                source: "x".into(),
+                fstype: fstype.into(),
+                options: current.into(),
+            };
+            assert_eq!(
+                not_in_force(&mounted, wanted).join(","),
+                expected,
+                "{current} and {wanted}"
+            );
         }
     }
 }

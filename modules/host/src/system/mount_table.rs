@@ -28,7 +28,8 @@ pub(crate) fn mount_points() -> Vec<MountPoint> {
     parse(&table().unwrap_or_default())
 }
 
-/// Reads the raw `mountinfo` of this thread, which may differ from its process's; falls back to the process's.
+/// Reads the raw `mountinfo` of this thread, which may differ from its process's; falls back to the
+/// process's.
 pub(crate) fn table() -> std::io::Result<Vec<u8>> {
     std::fs::read("/proc/thread-self/mountinfo").or_else(|_| std::fs::read("/proc/self/mountinfo"))
 }
@@ -56,7 +57,10 @@ pub(crate) fn unescaped(raw: &[u8]) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(raw.len());
     let mut at = 0;
     while let Some(byte) = raw.get(at) {
-        let octal = (*byte == b'\\').then(|| raw.get(at + 1..at + 4)).flatten().and_then(|octal| std::str::from_utf8(octal).ok());
+        let octal = (*byte == b'\\')
+            .then(|| raw.get(at + 1..at + 4))
+            .flatten()
+            .and_then(|octal| std::str::from_utf8(octal).ok());
         let octal = octal.filter(|octal| octal.bytes().all(|digit| digit.is_ascii_digit()));
         match octal.and_then(|octal| u8::from_str_radix(octal, 8).ok()) {
             Some(other) => {
@@ -76,10 +80,17 @@ impl Host {
     /// Returns the mount points at or below `at`, which must contain no links, including those that
     /// this plan would mount.
     pub fn mounts_within(&mut self, at: &Path) -> Vec<PathBuf> {
-        let mut found: Vec<PathBuf> = mount_points().into_iter().map(|point| point.path).filter(|path| path.starts_with(at)).collect();
+        let mut found: Vec<PathBuf> = mount_points()
+            .into_iter()
+            .map(|point| point.path)
+            .filter(|path| path.starts_with(at))
+            .collect();
         if !self.is_live() {
-            let planned: Vec<(PathBuf, bool)> =
-                self.overlay().states_of("mount").map(|(path, state)| (PathBuf::from(path), !matches!(state, Value::Null))).collect();
+            let planned: Vec<(PathBuf, bool)> = self
+                .overlay()
+                .states_of("mount")
+                .map(|(path, state)| (PathBuf::from(path), !matches!(state, Value::Null)))
+                .collect();
             for (path, mounted) in planned {
                 found.retain(|other| *other != path);
                 if mounted && path.starts_with(at) {
@@ -100,14 +111,15 @@ pub fn is_one(one: &Path, other: &Path) -> bool {
     number(one).is_some_and(|found| Some(found) == number(other))
 }
 
-/// Returns true if a mount comes from the block device `number`: by its device number or, for file systems without one such as btrfs, by
-/// its source path.
+/// Returns true if a mount comes from the block device `number`: by its device number or, for file
+/// systems without one such as btrfs, by its source path.
 pub(crate) fn is_from(point: &MountPoint, number: u64) -> bool {
     use std::os::unix::fs::{FileTypeExt, MetadataExt};
     let by_name = || {
         let source = Path::new(&point.source);
         source.as_os_str().as_bytes().starts_with(b"/")
-            && std::fs::metadata(source).is_ok_and(|there| there.file_type().is_block_device() && there.rdev() == number)
+            && std::fs::metadata(source)
+                .is_ok_and(|there| there.file_type().is_block_device() && there.rdev() == number)
     };
     point.device == number || device_parts(point.device).0 == 0 && by_name()
 }
@@ -121,8 +133,17 @@ mod tests {
         let table =
             b"36 35 7:3 /old /mnt/caf\xe9\\040x rw,noatime master:1 - ext4 /dev/loop3 rw\n25 1 0:5 / /dev rw - devtmpfs udev rw\nx\n";
         let points = parse(table);
-        assert_eq!((points.len(), points[0].path.as_os_str().as_bytes()), (2, b"/mnt/caf\xe9 x".as_slice()));
-        assert_eq!((points[0].device, points[0].root.as_path()), (device_number(7, 3), Path::new("/old")));
-        assert_eq!((points[1].fstype.as_bytes(), points[1].source.as_bytes()), (b"devtmpfs".as_slice(), b"udev".as_slice()));
+        assert_eq!(
+            (points.len(), points[0].path.as_os_str().as_bytes()),
+            (2, b"/mnt/caf\xe9 x".as_slice())
+        );
+        assert_eq!(
+            (points[0].device, points[0].root.as_path()),
+            (device_number(7, 3), Path::new("/old"))
+        );
+        assert_eq!(
+            (points[1].fstype.as_bytes(), points[1].source.as_bytes()),
+            (b"devtmpfs".as_slice(), b"udev".as_slice())
+        );
     }
 }

@@ -56,9 +56,11 @@ impl Line {
         if text.trim_start_matches([' ', '\t']).starts_with('#') {
             return None;
         }
-        let f: Vec<String> = text.split([' ', '\t']).filter(|field| !field.is_empty()).map(unescape).collect();
+        let f: Vec<String> =
+            text.split([' ', '\t']).filter(|field| !field.is_empty()).map(unescape).collect();
         let [source, path, fstype, rest @ ..] = f.as_slice() else { return None };
-        let field = |i: usize, default: &str| rest.get(i).cloned().unwrap_or_else(|| default.to_string());
+        let field =
+            |i: usize, default: &str| rest.get(i).cloned().unwrap_or_else(|| default.to_string());
         Some(Line {
             source: source.clone(),
             path: path.clone(),
@@ -69,12 +71,15 @@ impl Line {
         })
     }
 
-    /// Formats the fstab line, with octal escapes such as `\040` as in fstab(5). Fails if a field is empty.
+    /// Formats the fstab line, with octal escapes such as `\040` as in fstab(5). Fails if a field
+    /// is empty.
     fn text(&self) -> Result<String, ModuleError> {
         let Line { source, path, fstype, options, dump, passno } = self;
         let fields = [source, path, fstype, options, dump, passno];
         match fields.iter().find(|field| field.is_empty()) {
-            Some(field) => Err(lines::refused(field, "cannot be empty: the next one would count in its place")),
+            Some(field) => {
+                Err(lines::refused(field, "cannot be empty: the next one would count in its place"))
+            }
             None => {
                 let line = fields.map(|field| escape(field)).join(" ");
                 Ok(line.strip_prefix('#').map_or(line.clone(), |rest| format!("\\043{rest}")))
@@ -85,13 +90,18 @@ impl Line {
     /// Returns true if this line describes the same mount as `wanted`. Swap has no mount point, so
     /// it is matched by its source.
     fn same(&self, wanted: &Line) -> bool {
-        let path = |l: &Line| if l.path == "/" { l.path.clone() } else { l.path.trim_end_matches('/').to_string() };
-        path(self) == path(wanted) && (self.fstype != "swap" || wanted.source == "none" || self.is_from(wanted))
+        let path = |l: &Line| {
+            if l.path == "/" { l.path.clone() } else { l.path.trim_end_matches('/').to_string() }
+        };
+        path(self) == path(wanted)
+            && (self.fstype != "swap" || wanted.source == "none" || self.is_from(wanted))
     }
 
     /// Returns true if both lines refer to the same device, even by different names.
     fn is_from(&self, wanted: &Line) -> bool {
-        self.source == wanted.source || Device::named(&self.source).is_some_and(|device| Device::named(&wanted.source) == Some(device))
+        self.source == wanted.source
+            || Device::named(&self.source)
+                .is_some_and(|device| Device::named(&wanted.source) == Some(device))
     }
 
     /// Returns true if the options include `bind` or `rbind`.
@@ -107,7 +117,9 @@ pub fn unescape(text: &str) -> String {
 
 fn escape(text: &str) -> String {
     let means = |c: char| c == ' ' || c == '\\' || c.is_ascii_control();
-    text.chars().map(|c| if means(c) { format!("\\{:03o}", c as u32) } else { c.to_string() }).collect()
+    text.chars()
+        .map(|c| if means(c) { format!("\\{:03o}", c as u32) } else { c.to_string() })
+        .collect()
 }
 
 /// Parses `/proc/self/mountinfo`.
@@ -119,12 +131,18 @@ pub fn parse_mountinfo(text: &str) -> Vec<Mounted> {
         let options = match after.get(2) {
             Some(more) => {
                 let own: Vec<&str> = before.get(5)?.split(',').collect();
-                let more = more.split(',').filter(|o| !own.contains(o) && !matches!(*o, "rw" | "ro"));
+                let more =
+                    more.split(',').filter(|o| !own.contains(o) && !matches!(*o, "rw" | "ro"));
                 own.iter().copied().chain(more).collect::<Vec<_>>().join(",")
             }
             None => before.get(5)?.to_string(),
         };
-        Some(Mounted { path: unescape(before.get(4)?), source: unescape(after.get(1)?), fstype: after.first()?.to_string(), options })
+        Some(Mounted {
+            path: unescape(before.get(4)?),
+            source: unescape(after.get(1)?),
+            fstype: after.first()?.to_string(),
+            options,
+        })
     };
     text.lines().filter_map(mounted).collect()
 }
@@ -155,18 +173,30 @@ impl Mounts<'_> {
         let name = path.to_string_lossy().into_owned();
         if let Some(state) = self.host.remembered(KIND, &name) {
             let text = |key: &str| state.get(key).map(Value::to_string).unwrap_or_default();
-            let there = Mounted { path: name, source: text("source"), fstype: text("fstype"), options: text("options") };
+            let there = Mounted {
+                path: name,
+                source: text("source"),
+                fstype: text("fstype"),
+                options: text("options"),
+            };
             return Ok((!matches!(state, Value::Null)).then_some(there));
         }
         let real = std::fs::canonicalize(path).unwrap_or_else(|_| path.to_path_buf());
-        let text = super::mount_table::table().map_err(|e| ModuleError::failed(format!("cannot read /proc/self/mountinfo: {e}")))?;
+        let text = super::mount_table::table()
+            .map_err(|e| ModuleError::failed(format!("cannot read /proc/self/mountinfo: {e}")))?;
         let table = parse_mountinfo(&String::from_utf8_lossy(&text));
         Ok(table.into_iter().rev().find(|m| Path::new(&m.path) == real))
     }
 
-    /// Adds or updates a line in fstab or, unless `keep`, removes the lines for its mount. Returns whether the file changed, and the path
-    /// of the backup if one was made.
-    pub fn converge_fstab(&mut self, fstab: &Path, line: &Line, keep: bool, backup: bool) -> Result<(bool, Option<PathBuf>), ModuleError> {
+    /// Adds or updates a line in fstab or, unless `keep`, removes the lines for its mount. Returns
+    /// whether the file changed, and the path of the backup if one was made.
+    pub fn converge_fstab(
+        &mut self,
+        fstab: &Path,
+        line: &Line,
+        keep: bool,
+        backup: bool,
+    ) -> Result<(bool, Option<PathBuf>), ModuleError> {
         let before = self.host.files().read(fstab)?;
         if before.is_none() && !keep {
             return Ok((false, None));
@@ -177,14 +207,24 @@ impl Mounts<'_> {
         if after == there {
             return Ok((false, None));
         }
-        let kept = if backup && before.is_some() { Some(self.host.files().backup(fstab)?) } else { None };
-        let desired = Desired { entry: Some(Entry::File(Content::of(after.bytes()))), follow: true, ..Desired::default() };
+        let kept =
+            if backup && before.is_some() { Some(self.host.files().backup(fstab)?) } else { None };
+        let desired = Desired {
+            entry: Some(Entry::File(Content::of(after.bytes()))),
+            follow: true,
+            ..Desired::default()
+        };
         Ok((self.host.files().converge(fstab, &desired)?, kept))
     }
 
-    /// Mounts a line, through `fstab` if one is given, replacing a different source that is mounted there. `again` remounts it even if it
-    /// is mounted, because its line changed.
-    pub fn mount(&mut self, line: &Line, fstab: Option<&Path>, again: bool) -> Result<(), ModuleError> {
+    /// Mounts a line, through `fstab` if one is given, replacing a different source that is mounted
+    /// there. `again` remounts it even if it is mounted, because its line changed.
+    pub fn mount(
+        &mut self,
+        line: &Line,
+        fstab: Option<&Path>,
+        again: bool,
+    ) -> Result<(), ModuleError> {
         self.host.declare(KIND, &*line.path, false);
         let path = PathBuf::from(&line.path);
         let now = self.mounted(&path)?;
@@ -197,11 +237,15 @@ impl Mounts<'_> {
         }
         self.require_source(line)?;
         if self.host.files().stat_followed(&path)?.is_none() {
-            self.host.files().converge(&path, &Desired { entry: Some(Entry::Directory), ..Desired::default() })?;
+            self.host.files().converge(
+                &path,
+                &Desired { entry: Some(Entry::Directory), ..Desired::default() },
+            )?;
         }
         let mut change = Change::new(Action::Update, KIND, &*line.path);
         if !other {
-            let (before, after) = if now.is_some() { ("mounted", "remounted") } else { ("unmounted", "mounted") };
+            let (before, after) =
+                if now.is_some() { ("mounted", "remounted") } else { ("unmounted", "mounted") };
             change = change.field("state", before, after);
         }
         if let Some(m) = now.as_ref().filter(|m| other || m.source != line.source && !line.bind()) {
@@ -213,7 +257,13 @@ impl Mounts<'_> {
             self.prove(line)?;
             self.act(&["umount", "--", &line.path], &format!("cannot unmount {}", line.path))?;
         } else if now.is_some() {
-            let done = self.host.perform(&Command::new(["mount", "-o", &format!("remount,{}", line.options), "--", &line.path]))?;
+            let done = self.host.perform(&Command::new([
+                "mount",
+                "-o",
+                &format!("remount,{}", line.options),
+                "--",
+                &line.path,
+            ]))?;
             if !self.host.is_live() || done.is_some_and(|o| o.success()) {
                 self.remember(line, true);
                 return Ok(());
@@ -224,7 +274,16 @@ impl Mounts<'_> {
         let command: Vec<&str> = match fstab_text.as_deref() {
             Some("/etc/fstab") => vec!["mount", "--", &line.path],
             Some(file) => vec!["mount", "-T", file, "--", &line.path],
-            None => vec!["mount", "-t", &line.fstype, "-o", &line.options, "--", &line.source, &line.path],
+            None => vec![
+                "mount",
+                "-t",
+                &line.fstype,
+                "-o",
+                &line.options,
+                "--",
+                &line.source,
+                &line.path,
+            ],
         };
         self.act(&command, &format!("Error mounting {}", line.path))?;
         self.remember(line, true);
@@ -232,18 +291,23 @@ impl Mounts<'_> {
             return self.foresee_content(line);
         }
         match self.mounted(&path)? {
-            None => {
-                Err(ModuleError::failed(format!("{} did not converge: mount reported no error, but nothing is mounted there", line.path)))
-            }
+            None => Err(ModuleError::failed(format!(
+                "{} did not converge: mount reported no error, but nothing is mounted there",
+                line.path
+            ))),
             Some(now) if self.is_other(&now, line, false) => {
                 let (path, there) = (&line.path, self.shown_source(&now));
-                Err(ModuleError::failed(format!("{path} did not converge: {there} is mounted there, not {}", line.source)))
+                Err(ModuleError::failed(format!(
+                    "{path} did not converge: {there} is mounted there, not {}",
+                    line.source
+                )))
             }
             Some(_) => Ok(()),
         }
     }
 
-    /// Remounts a file system on which some of the line's options are not in force. It is never unmounted for that.
+    /// Remounts a file system on which some of the line's options are not in force. It is never
+    /// unmounted for that.
     fn restore_options(&mut self, line: &Line, now: &Mounted) -> Result<(), ModuleError> {
         let missing = mount_options::not_in_force(now, &line.options);
         // The helper of a FUSE file system decides which options reach the kernel, and cannot
@@ -252,38 +316,63 @@ impl Mounts<'_> {
             return Ok(());
         }
         let missing = missing.join(",");
-        self.host.record(Change::new(Action::Update, KIND, &*line.path).field("state", format!("mounted without {missing}"), "remounted"));
-        self.act(&["mount", "-o", &format!("remount,{}", line.options), "--", &line.path], &format!("Error remounting {}", line.path))?;
+        self.host.record(Change::new(Action::Update, KIND, &*line.path).field(
+            "state",
+            format!("mounted without {missing}"),
+            "remounted",
+        ));
+        self.act(
+            &["mount", "-o", &format!("remount,{}", line.options), "--", &line.path],
+            &format!("Error remounting {}", line.path),
+        )?;
         self.remember(line, true);
         let after = self.mounted(Path::new(&line.path))?;
-        if after.is_some_and(|after| !mount_options::not_in_force(&after, &line.options).is_empty()) {
-            return Err(ModuleError::failed(format!("{} did not converge: a remount did not put {missing} in force", line.path)));
+        if after.is_some_and(|after| !mount_options::not_in_force(&after, &line.options).is_empty())
+        {
+            return Err(ModuleError::failed(format!(
+                "{} did not converge: a remount did not put {missing} in force",
+                line.path
+            )));
         }
         Ok(())
     }
 
-    /// Mounts a line without an fstab entry, or remounts it if generic options such as `ro` differ. Fails if another source is mounted
-    /// there.
+    /// Mounts a line without an fstab entry, or remounts it if generic options such as `ro` differ.
+    /// Fails if another source is mounted there.
     pub fn mount_for_now(&mut self, line: &Line) -> Result<(), ModuleError> {
         let now = self.mounted(Path::new(&line.path))?;
         if let Some(other) = &now
             && self.is_other(other, line, false)
         {
-            let message = format!("{} is mounted at {} already, not {}", self.shown_source(other), line.path, line.source);
+            let message = format!(
+                "{} is mounted at {} already, not {}",
+                self.shown_source(other),
+                line.path,
+                line.source
+            );
             return Err(Failure::new(message).hint("`state: unmounted` makes room for it").into());
         }
-        let again = now.is_some_and(|now| !mount_options::not_in_force(&now, &line.options).is_empty());
+        let again =
+            now.is_some_and(|now| !mount_options::not_in_force(&now, &line.options).is_empty());
         self.mount(line, None, again)
     }
 
     /// Remounts the file system with the line's options, unconditionally.
     pub fn remount(&mut self, line: &Line) -> Result<(), ModuleError> {
         if self.mounted(Path::new(&line.path))?.is_none() {
-            let failure = Failure::new(format!("cannot remount {}: nothing is mounted there", line.path));
+            let failure =
+                Failure::new(format!("cannot remount {}: nothing is mounted there", line.path));
             return Err(failure.hint("`state: mounted` mounts it").into());
         }
-        self.host.record(Change::new(Action::Update, KIND, &*line.path).field("state", "mounted", "remounted"));
-        self.act(&["mount", "-o", &format!("remount,{}", line.options), "--", &line.path], &format!("Error remounting {}", line.path))
+        self.host.record(Change::new(Action::Update, KIND, &*line.path).field(
+            "state",
+            "mounted",
+            "remounted",
+        ));
+        self.act(
+            &["mount", "-o", &format!("remount,{}", line.options), "--", &line.path],
+            &format!("Error remounting {}", line.path),
+        )
     }
 
     /// Unmounts the file system if it is mounted.
@@ -294,7 +383,11 @@ impl Mounts<'_> {
             return Ok(());
         }
         self.require_nothing_below(path)?;
-        self.host.record(Change::new(Action::Update, KIND, &*line.path).field("state", "mounted", "unmounted"));
+        self.host.record(Change::new(Action::Update, KIND, &*line.path).field(
+            "state",
+            "mounted",
+            "unmounted",
+        ));
         self.act(&["umount", "--", &line.path], &format!("Error unmounting {}", line.path))?;
         self.remember(line, false);
         if !self.host.is_live() {
@@ -303,7 +396,10 @@ impl Mounts<'_> {
             return self.host.replace_directory(path, Some(&by));
         }
         if self.mounted(path)?.is_some() {
-            return Err(ModuleError::failed(format!("{} did not converge: something is still mounted there", line.path)));
+            return Err(ModuleError::failed(format!(
+                "{} did not converge: something is still mounted there",
+                line.path
+            )));
         }
         Ok(())
     }
@@ -312,30 +408,51 @@ impl Mounts<'_> {
     fn remember(&mut self, line: &Line, mounted: bool) {
         if !self.host.is_live() {
             let text = |t: &str| Value::str(t);
-            let state = Value::map([("source", text(&line.source)), ("fstype", text(&line.fstype)), ("options", text(&line.options))]);
-            self.host.overlay().set_state(KIND, &line.path, if mounted { state } else { Value::Null });
+            let state = Value::map([
+                ("source", text(&line.source)),
+                ("fstype", text(&line.fstype)),
+                ("options", text(&line.options)),
+            ]);
+            self.host.overlay().set_state(
+                KIND,
+                &line.path,
+                if mounted { state } else { Value::Null },
+            );
         }
     }
 
-    /// Updates a plan's overlay for a new mount: the mount point's old content is hidden, and its new content is unknown unless the source
-    /// is known to be empty.
+    /// Updates a plan's overlay for a new mount: the mount point's old content is hidden, and its
+    /// new content is unknown unless the source is known to be empty.
     fn foresee_content(&mut self, line: &Line) -> Result<(), ModuleError> {
         let (path, source) = (Path::new(&line.path), Path::new(&line.source));
         let by = format!("the mount {}", line.path);
-        if self.host.files().stat_followed(path)?.is_some_and(|stat| stat.kind != FileKind::Directory) {
+        if self
+            .host
+            .files()
+            .stat_followed(path)?
+            .is_some_and(|stat| stat.kind != FileKind::Directory)
+        {
             self.host.leave_open(Some(&line.path), &by);
             return Ok(());
         }
         let is_empty = match line.bind() {
             true => matches!(self.host.files().names(source), Ok(Some(names)) if names.is_empty()),
-            false => matches!(line.fstype.as_str(), "tmpfs" | "ramfs") || self.host.is_planned_empty(&line.source),
+            false => {
+                matches!(line.fstype.as_str(), "tmpfs" | "ramfs")
+                    || self.host.is_planned_empty(&line.source)
+            }
         };
         self.host.replace_directory(path, Some(by.as_str()).filter(|_| !is_empty))
     }
 
-    /// Runs a changing command, except in a plan, and fails with the message `doing` if it does not succeed.
+    /// Runs a changing command, except in a plan, and fails with the message `doing` if it does not
+    /// succeed.
     pub(super) fn act(&mut self, argv: &[&str], doing: &str) -> Result<(), ModuleError> {
-        self.host.perform(&Command::new(argv.iter().copied()))?.map(|o| o.require(doing)).transpose().map(|_| ())
+        self.host
+            .perform(&Command::new(argv.iter().copied()))?
+            .map(|o| o.require(doing))
+            .transpose()
+            .map(|_| ())
     }
 }
 
@@ -345,7 +462,10 @@ pub(super) fn is_type(mounted: &str, wanted: &str) -> bool {
     let plain = |name: &str| name.trim_start_matches("fuse.").to_string();
     matches!(wanted, "auto" | "none")
         || plain(mounted) == plain(wanted)
-        || matches!((wanted, mounted), (_, "fuseblk") | ("nfs", "nfs4") | ("smb3", "cifs") | ("cifs", "smb3"))
+        || matches!(
+            (wanted, mounted),
+            (_, "fuseblk") | ("nfs", "nfs4") | ("smb3", "cifs") | ("cifs", "smb3")
+        )
 }
 
 #[cfg(test)]
@@ -363,17 +483,25 @@ mod tests {
         Line::parse(&format!("{source} {path} ext4 {options} 0 2")).unwrap()
     }
 
-    const FSTAB: &str =
-        "# static\nUUID=1  /      ext4  errors=remount-ro  0 1\n\n/dev/sdb1\t/data\\040x ext4 defaults 0 2 # old\nnone none swap sw 0 0\n";
+    const FSTAB: &str = "# static\nUUID=1  /      ext4  errors=remount-ro  0 1\n\n/dev/sdb1\t/data\\040x ext4 defaults 0 2 # old\nnone none swap sw 0 0\n";
 
     #[test]
     fn fstab_keeps_the_rest() {
         let wanted = line("/dev/sdb1", "/data\\040x", "noatime");
         let changed = edit(FSTAB, &wanted, true);
-        assert_eq!(changed, FSTAB.replace("/dev/sdb1\t/data\\040x ext4 defaults 0 2 # old", "/dev/sdb1 /data\\040x ext4 noatime 0 2"));
+        assert_eq!(
+            changed,
+            FSTAB.replace(
+                "/dev/sdb1\t/data\\040x ext4 defaults 0 2 # old",
+                "/dev/sdb1 /data\\040x ext4 noatime 0 2"
+            )
+        );
         assert_eq!(edit(&changed, &wanted, true), changed);
         assert_eq!(edit(FSTAB, &line("UUID=1", "/", "errors=remount-ro"), true).lines().count(), 5);
-        assert!(edit(FSTAB, &line("x", "/new", "defaults"), true).ends_with("sw 0 0\nx /new ext4 defaults 0 2\n"));
+        assert!(
+            edit(FSTAB, &line("x", "/new", "defaults"), true)
+                .ends_with("sw 0 0\nx /new ext4 defaults 0 2\n")
+        );
         assert!(!edit(FSTAB, &wanted, false).contains("sdb1"));
         assert_eq!(edit("", &wanted, false), "");
     }
@@ -381,10 +509,33 @@ mod tests {
     #[test]
     fn what_is_written_reads_the_same() {
         let mut chance = Chance(1);
-        let pieces = [" ", "\\", "\\040", "04", "#", "a", "\u{e9}", "\u{a0}", "\t", "\n", "\r", ",", "/", "- ", "\u{10ffe9}"];
+        let pieces = [
+            " ",
+            "\\",
+            "\\040",
+            "04",
+            "#",
+            "a",
+            "\u{e9}",
+            "\u{a0}",
+            "\t",
+            "\n",
+            "\r",
+            ",",
+            "/",
+            "- ",
+            "\u{10ffe9}",
+        ];
         for _ in 0..3000 {
             let mut field = || chance.text(&pieces, 5) + "x";
-            let line = Line { source: field(), path: field(), fstype: field(), options: field(), dump: field(), passno: field() };
+            let line = Line {
+                source: field(),
+                path: field(),
+                fstype: field(),
+                options: field(),
+                dump: field(),
+                passno: field(),
+            };
             let text = line.text().unwrap();
             assert!(!text.contains(['\n', '\r', '\t']), "{text:?}");
             assert_eq!(Line::parse(&text), Some(line), "{text:?}");
@@ -395,16 +546,21 @@ mod tests {
     #[test]
     fn swap_is_told_by_its_source() {
         let two = "/a none swap sw 0 0\n/b none swap sw 0 0\n";
-        let wanted = |source: &str| Line { fstype: "auto".into(), ..line(source, "none", "defaults") };
+        let wanted =
+            |source: &str| Line { fstype: "auto".into(), ..line(source, "none", "defaults") };
         assert_eq!(edit(two, &wanted("/a"), false), "/b none swap sw 0 0\n");
         assert_eq!(edit(two, &wanted("none"), false), "");
     }
 
     #[test]
     fn types_by_other_names() {
-        for (mounted, wanted) in
-            [("fuse.glusterfs", "glusterfs"), ("fuse.sshfs", "fuse.sshfs"), ("nfs4", "nfs"), ("fuseblk", "ntfs-3g"), ("xfs", "auto")]
-        {
+        for (mounted, wanted) in [
+            ("fuse.glusterfs", "glusterfs"),
+            ("fuse.sshfs", "fuse.sshfs"),
+            ("nfs4", "nfs"),
+            ("fuseblk", "ntfs-3g"),
+            ("xfs", "auto"),
+        ] {
             assert!(is_type(mounted, wanted), "{mounted} {wanted}");
         }
         assert!(!is_type("ext4", "xfs") && !is_type("nfs", "nfs4"));

@@ -32,21 +32,25 @@ pub struct Settled {
 }
 
 impl Host {
-    /// Returns a setting's value: the one that this plan has set, else what `observe` reads. It is unknown if reading it depends on
-    /// something that the plan only assumes.
+    /// Returns a setting's value: the one that this plan has set, else what `observe` reads. It is
+    /// unknown if reading it depends on something that the plan only assumes.
     pub fn setting(
         &mut self,
         setting: Setting<'_>,
         observe: impl FnOnce(&mut Host) -> Result<Value, ModuleError>,
     ) -> Result<Value, ModuleError> {
-        if let Some(value) = self.remembered(setting.kind, &format!("{} {}", setting.name, setting.field)) {
+        if let Some(value) =
+            self.remembered(setting.kind, &format!("{} {}", setting.name, setting.field))
+        {
             return Ok(value);
         }
         let taken = self.taken();
         match observe(self) {
             // The program that reports the setting may still be installed, along with a value.
             Err(ModuleError::Unknown(why)) if taken.is_some() => Ok(Value::unknown(why)),
-            Ok(_) if self.taken() != taken => Ok(Value::unknown(format!("the {} {}", setting.kind, setting.name))),
+            Ok(_) if self.taken() != taken => {
+                Ok(Value::unknown(format!("the {} {}", setting.kind, setting.name)))
+            }
             observed => observed,
         }
     }
@@ -67,8 +71,13 @@ impl Host {
         self.settle(setting, wanted, observe, |host, before| {
             let mut outputs = Vec::new();
             for command in commands(before) {
-                let doing = format!("cannot set the {field} of the {kind} {name}: `{}`", command.argv.first().map_or("", String::as_str));
-                outputs.extend(host.perform(&command.whole())?.map(|o| o.require(&doing)).transpose()?);
+                let doing = format!(
+                    "cannot set the {field} of the {kind} {name}: `{}`",
+                    command.argv.first().map_or("", String::as_str)
+                );
+                outputs.extend(
+                    host.perform(&command.whole())?.map(|o| o.require(&doing)).transpose()?,
+                );
             }
             Ok(outputs)
         })
@@ -96,7 +105,10 @@ impl Host {
             _ => Action::Update,
         };
         let brought_by = before.first_unknown().is_some().then(|| self.awaited()).flatten();
-        self.record(Change { brought_by, ..Change::new(action, kind, name).field(field, before.clone(), wanted.clone()) });
+        self.record(Change {
+            brought_by,
+            ..Change::new(action, kind, name).field(field, before.clone(), wanted.clone())
+        });
         if !self.is_live() {
             self.overlay().set_state(kind, &format!("{name} {field}"), wanted.clone());
             return Ok(Settled { before, differed: true, outputs: Vec::new() });
@@ -105,7 +117,9 @@ impl Host {
         let outputs = work(self, &before)?;
         let after = observe(self)?;
         if after != *wanted {
-            let message = format!("the {kind} {name} did not converge: its {field} is {after}, not {wanted}, though no program complained");
+            let message = format!(
+                "the {kind} {name} did not converge: its {field} is {after}, not {wanted}, though no program complained"
+            );
             return Err(Failure::new(message).into());
         }
         Ok(Settled { before, differed: true, outputs })
@@ -130,22 +144,30 @@ impl Host {
 
     /// Records changes to several resources of one kind. Each step is a name with the field's value
     /// before and after.
-    pub fn record_together(&mut self, (kind, field): (&str, &str), steps: &[(String, Value, Value)]) {
+    pub fn record_together(
+        &mut self,
+        (kind, field): (&str, &str),
+        steps: &[(String, Value, Value)],
+    ) {
         for (name, before, after) in steps {
             let action = match (before, after) {
                 (Value::Null, _) => Action::Create,
                 (_, Value::Null) => Action::Delete,
                 _ => Action::Update,
             };
-            self.record(Change::new(action, kind, name.as_str()).field(field, before.clone(), after.clone()));
+            self.record(Change::new(action, kind, name.as_str()).field(
+                field,
+                before.clone(),
+                after.clone(),
+            ));
             if !self.is_live() {
                 self.overlay().set_state(kind, &format!("{name} {field}"), after.clone());
             }
         }
     }
 
-    /// Fails if the plan is running the module on assumptions and the command's program is not installed; the error is `Unknown` if an
-    /// earlier task may install it.
+    /// Fails if the plan is running the module on assumptions and the command's program is not
+    /// installed; the error is `Unknown` if an earlier task may install it.
     pub fn require_program(&mut self, command: &Command) -> Result<(), ModuleError> {
         let program = command.argv.first().map_or("", String::as_str);
         if !self.supposes() || program.contains('/') || self.finds_program(program) {
@@ -154,24 +176,31 @@ impl Host {
         Err(self.missing_program(program, "is its package installed?"))
     }
 
-    /// Returns the error for a missing program: `Unknown` in a plan where an earlier task may install it, otherwise a failure with `hint`.
+    /// Returns the error for a missing program: `Unknown` in a plan where an earlier task may
+    /// install it, otherwise a failure with `hint`.
     pub fn missing_program(&mut self, program: &str, hint: &str) -> ModuleError {
         match self.may_still_come(HostObject::Program(program)) {
             Some(why) => ModuleError::Unknown(format!("the program {program} ({why})")),
-            None => Failure::new(format!("Failed to find required executable \"{program}\"")).hint(hint).into(),
+            None => Failure::new(format!("Failed to find required executable \"{program}\""))
+                .hint(hint)
+                .into(),
         }
     }
 
     /// Returns true if the host has a program. If the module is running on assumptions, a program
     /// that an earlier task may install also counts.
     pub fn has_program(&self, program: &str) -> bool {
-        self.finds_program(program) || self.supposes() && self.overlay.provider_of(HostObject::Program(program)).is_some()
+        self.finds_program(program)
+            || self.supposes() && self.overlay.provider_of(HostObject::Program(program)).is_some()
     }
 
     fn finds_program(&self, program: &str) -> bool {
         let path = self.variable("PATH").unwrap_or_default();
         let usual = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
-        let is_program = |path: PathBuf| path.metadata().is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0);
+        let is_program = |path: PathBuf| {
+            path.metadata()
+                .is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
+        };
         path.split(':').chain(usual).any(|folder| is_program(Path::new(folder).join(program)))
     }
 }
@@ -188,10 +217,24 @@ mod tests {
         let observe = |_: &mut Host| Ok(Value::str("off"));
         let none = |_: &Value| Vec::new();
         bench.host.begin(false, Vec::new());
-        assert!(bench.host.converge_setting(setting, &Value::str("on"), observe, none).expect("planned").differed);
-        assert!(!bench.host.converge_setting(setting, &Value::str("on"), observe, none).expect("planned").differed);
+        assert!(
+            bench
+                .host
+                .converge_setting(setting, &Value::str("on"), observe, none)
+                .expect("planned")
+                .differed
+        );
+        assert!(
+            !bench
+                .host
+                .converge_setting(setting, &Value::str("on"), observe, none)
+                .expect("planned")
+                .differed
+        );
         bench.host.begin(true, Vec::new());
-        let Err(ModuleError::Failed(failure)) = bench.host.converge_setting(setting, &Value::str("on"), observe, none) else {
+        let Err(ModuleError::Failed(failure)) =
+            bench.host.converge_setting(setting, &Value::str("on"), observe, none)
+        else {
             panic!("converged")
         };
         assert!(failure.message.contains("did not converge"), "{}", failure.message);

@@ -57,13 +57,23 @@ impl FromValue for PathBuf {
 #[expect(clippy::disallowed_methods, reason = "arguments are read before there is a host")]
 pub fn home_of(user: &str) -> Option<String> {
     let text = String::from_utf8_lossy(&std::fs::read("/etc/passwd").ok()?).into_owned();
-    let entry = text.lines().map(|line| line.split(':').collect::<Vec<_>>()).find(|fields| fields.len() == 7 && fields[0] == user)?;
+    let entry = text
+        .lines()
+        .map(|line| line.split(':').collect::<Vec<_>>())
+        .find(|fields| fields.len() == 7 && fields[0] == user)?;
     Some(entry[5].to_string())
 }
 
-fn expand_path(text: &str, variable: impl Fn(&str) -> Option<String>, home_of: impl Fn(&str) -> Option<String>) -> String {
-    let named = text.strip_prefix('~').map(|rest| rest.split_at(rest.find('/').unwrap_or(rest.len())));
-    let home = named.and_then(|(user, rest)| Some((if user.is_empty() { variable("HOME") } else { home_of(user) }?, rest)));
+fn expand_path(
+    text: &str,
+    variable: impl Fn(&str) -> Option<String>,
+    home_of: impl Fn(&str) -> Option<String>,
+) -> String {
+    let named =
+        text.strip_prefix('~').map(|rest| rest.split_at(rest.find('/').unwrap_or(rest.len())));
+    let home = named.and_then(|(user, rest)| {
+        Some((if user.is_empty() { variable("HOME") } else { home_of(user) }?, rest))
+    });
     let text = match home {
         Some((home, rest)) => format!("{}{rest}", home.trim_end_matches('/')),
         None => text.to_string(),
@@ -76,7 +86,9 @@ fn expand_path(text: &str, variable: impl Fn(&str) -> Option<String>, home_of: i
         let (name, length) = match after.strip_prefix('{').and_then(|inner| inner.split_once('}')) {
             Some((name, _)) => (name, name.len() + 2),
             None => {
-                let end = after.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(after.len());
+                let end = after
+                    .find(|c: char| !c.is_ascii_alphanumeric() && c != '_')
+                    .unwrap_or(after.len());
                 (&after[..end], end)
             }
         };
@@ -171,7 +183,8 @@ impl FromValue for u64 {
     const KIND: Kind = Kind::of("integer");
 
     fn from_value(value: &Value) -> Result<Self, String> {
-        u64::try_from(i64::from_value(value)?).map_err(|_| expected("whole number of at least 0", value.reveal()))
+        u64::try_from(i64::from_value(value)?)
+            .map_err(|_| expected("whole number of at least 0", value.reveal()))
     }
     fn blank() -> Self {
         0
@@ -182,7 +195,8 @@ impl FromValue for u16 {
     const KIND: Kind = Kind::of("integer");
 
     fn from_value(value: &Value) -> Result<Self, String> {
-        u16::try_from(i64::from_value(value)?).map_err(|_| expected("whole number from 0 to 65535", value.reveal()))
+        u16::try_from(i64::from_value(value)?)
+            .map_err(|_| expected("whole number from 0 to 65535", value.reveal()))
     }
     fn blank() -> Self {
         0
@@ -259,9 +273,12 @@ impl<T: FromValue> FromValue for Vec<T> {
     }
 }
 
-/// Converts a value to a list by applying `one` to each item. As in Ansible, a string is split at commas and another value is a list of
-/// one.
-pub(super) fn items<T>(value: &Value, one: impl Fn(&Value) -> Result<T, String>) -> Result<Vec<T>, String> {
+/// Converts a value to a list by applying `one` to each item. As in Ansible, a string is split at
+/// commas and another value is a list of one.
+pub(super) fn items<T>(
+    value: &Value,
+    one: impl Fn(&Value) -> Result<T, String>,
+) -> Result<Vec<T>, String> {
     match value.reveal() {
         Value::List(l) => l.iter().map(one).collect(),
         Value::Str(s) if s.is_empty() => Ok(Vec::new()),

@@ -7,7 +7,11 @@ use std::borrow::Cow;
 use std::path::PathBuf;
 
 /// Rejects undeclared suboptions in any argument, and suggests the closest declared one.
-pub(super) fn refuse_unknown(module: &str, given: &Map, declared: &[Argument]) -> Result<(), ArgumentError> {
+pub(super) fn refuse_unknown(
+    module: &str,
+    given: &Map,
+    declared: &[Argument],
+) -> Result<(), ArgumentError> {
     for argument in declared.iter().filter(|argument| !argument.kind.options.is_empty()) {
         let Some((name, value)) = find(given, argument) else { continue };
         unknown(module, name, value, argument.kind.options)
@@ -19,34 +23,53 @@ pub(super) fn refuse_unknown(module: &str, given: &Map, declared: &[Argument]) -
 /// Returns the error for the first undeclared suboption under `path`.
 fn unknown(module: &str, path: &str, value: &Value, options: &[Argument]) -> Option<ArgumentError> {
     let given = match value.reveal() {
-        Value::List(items) => return items.iter().find_map(|item| unknown(module, path, item, options)),
+        Value::List(items) => {
+            return items.iter().find_map(|item| unknown(module, path, item, options));
+        }
         Value::Map(given) => given,
         // A string may be a template. Its type is checked when it is parsed.
         _ => return None,
     };
-    let names = || options.iter().flat_map(|option| std::iter::once(&option.name).chain(option.aliases)).copied();
+    let names = || {
+        options
+            .iter()
+            .flat_map(|option| std::iter::once(&option.name).chain(option.aliases))
+            .copied()
+    };
     let Some(key) = given.keys().find(|key| !names().any(|name| key.as_str() == Some(name))) else {
         let inside = options.iter().filter(|option| !option.kind.options.is_empty());
-        let mut found = inside.filter_map(|option| find(given, option).map(|(name, value)| (option, name, value)));
-        return found.find_map(|(option, name, value)| unknown(module, &format!("{path}.{name}"), value, option.kind.options));
+        let mut found = inside
+            .filter_map(|option| find(given, option).map(|(name, value)| (option, name, value)));
+        return found.find_map(|(option, name, value)| {
+            unknown(module, &format!("{path}.{name}"), value, option.kind.options)
+        });
     };
     let key = key.to_string();
     let mut known: Vec<&str> = options.iter().map(|option| option.name).collect();
-    let hint = nearest(&key, names()).map_or_else(|| format!("it takes: {}", known.join(", ")), |near| format!("did you mean `{near}`?"));
+    let hint = nearest(&key, names()).map_or_else(
+        || format!("it takes: {}", known.join(", ")),
+        |near| format!("did you mean `{near}`?"),
+    );
     known.sort_unstable();
     let known = known.join(", ");
     Some(ArgumentError {
         argument: None,
         message: format!("argument `{path}` of `{module}` has no option `{key}`"),
         hint: Some(hint),
-        familiar: Some(format!("Unsupported parameters for ({module}) module: {path}.{key}. Supported parameters include: {known}.")),
+        familiar: Some(format!(
+            "Unsupported parameters for ({module}) module: {path}.{key}. Supported parameters include: {known}."
+        )),
     })
 }
 
-/// Normalises an argument's value: declared suboptions get their canonical names and are coerced to their types. Other values are returned
-/// as they are.
+/// Normalises an argument's value: declared suboptions get their canonical names and are coerced to
+/// their types. Other values are returned as they are.
 pub(super) fn typed<'v>(argument: &Argument, value: &'v Value) -> Result<Cow<'v, Value>, String> {
-    if argument.kind.options.is_empty() { Ok(Cow::Borrowed(value)) } else { read(argument, value).map(Cow::Owned) }
+    if argument.kind.options.is_empty() {
+        Ok(Cow::Borrowed(value))
+    } else {
+        read(argument, value).map(Cow::Owned)
+    }
 }
 
 /// Coerces a value, or each item of a list, to the argument's declared type.
@@ -69,7 +92,9 @@ fn coerce_single(argument: &Argument, value: &Value) -> Result<Value, String> {
         "number" => f64::from_value(value)?.into(),
         "path" => PathBuf::from_value(value)?.display().to_string().into(),
         "string" => String::from_value(value)?.into(),
-        "dictionary" if !kind.options.is_empty() => coerce_dictionary(kind.options, &Map::from_value(value)?)?,
+        "dictionary" if !kind.options.is_empty() => {
+            coerce_dictionary(kind.options, &Map::from_value(value)?)?
+        }
         "dictionary" => Map::from_value(value)?.into(),
         // Some arguments accept either a name or a dictionary.
         _ => match value.as_map().filter(|_| !kind.options.is_empty()) {
@@ -79,13 +104,15 @@ fn coerce_single(argument: &Argument, value: &Value) -> Result<Value, String> {
     })
 }
 
-/// Coerces a dictionary's suboptions to their types under their canonical names. Fails if a required one is missing.
+/// Coerces a dictionary's suboptions to their types under their canonical names. Fails if a
+/// required one is missing.
 fn coerce_dictionary(options: &[Argument], given: &Map) -> Result<Value, String> {
     let mut out = Map::default();
     for option in options {
         match find(given, option) {
             Some((name, value)) => {
-                let value = read(option, value).map_err(|why| format!("has the option `{name}`, which {why}"))?;
+                let value = read(option, value)
+                    .map_err(|why| format!("has the option `{name}`, which {why}"))?;
                 out.insert(Value::str(option.name), value);
             }
             None if option.required => return Err(format!("needs the option `{}`", option.name)),
@@ -122,24 +149,43 @@ mod tests {
 
     #[test]
     fn options_are_read_as_arguments_are() {
-        let given =
-            json!({"rules": {"dport": "80", "names": "a, b", "way": "in", "force": "yes", "labels": {"any": 1}, "to": {"host": 5}}});
-        let rules = read(&given).expect("valid").rules.map(|rules| Value::from(rules[0].clone()).to_json());
+        let given = json!({"rules": {"dport": "80", "names": "a, b", "way": "in", "force": "yes", "labels": {"any": 1}, "to": {"host": 5}}});
+        let rules =
+            read(&given).expect("valid").rules.map(|rules| Value::from(rules[0].clone()).to_json());
         let wanted = json!({"port": 80, "names": ["a", "b"], "way": "in", "force": true, "labels": {"any": 1}, "to": {"host": "5"}});
         assert_eq!(rules, Some(wanted));
         let word = read(&json!({"rules": [{"port": 1, "names": "ALL", "to": "web", "force": null}], "free": {"x": 1}})).expect("valid");
-        assert_eq!(word.free.map(|free| free.len()), Some(1), "any key may stand in a dictionary without declared ones");
-        assert_eq!(Value::from(word.rules.expect("given")[0].clone()).to_json(), json!({"port": 1, "names": ["ALL"], "to": "web"}));
+        assert_eq!(
+            word.free.map(|free| free.len()),
+            Some(1),
+            "any key may stand in a dictionary without declared ones"
+        );
+        assert_eq!(
+            Value::from(word.rules.expect("given")[0].clone()).to_json(),
+            json!({"port": 1, "names": ["ALL"], "to": "web"})
+        );
         assert_eq!([Way::In, Way::Out].map(Way::word), ["in", "out"]);
     }
 
     #[test]
     fn mistakes_in_options_are_named() {
         for (given, message, hint) in [
-            (json!({"port": 1, "nams": 1}), "argument `rules` of `x` has no option `nams`", Some("did you mean `names`?")),
-            (json!({"port": 1, "to": {"hots": 1}}), "argument `rules.to` of `x` has no option `hots`", Some("did you mean `host`?")),
+            (
+                json!({"port": 1, "nams": 1}),
+                "argument `rules` of `x` has no option `nams`",
+                Some("did you mean `names`?"),
+            ),
+            (
+                json!({"port": 1, "to": {"hots": 1}}),
+                "argument `rules.to` of `x` has no option `hots`",
+                Some("did you mean `host`?"),
+            ),
             (json!({"force": true}), "argument `rules` of `x` needs the option `port`", None),
-            (json!({"port": "many"}), "argument `rules` of `x` has the option `port`, which must be a whole number, not \"many\"", None),
+            (
+                json!({"port": "many"}),
+                "argument `rules` of `x` has the option `port`, which must be a whole number, not \"many\"",
+                None,
+            ),
             (
                 json!({"port": 1, "way": "up"}),
                 "argument `rules` of `x` has the option `way`, which must be one of in, inward, out, not \"up\"",

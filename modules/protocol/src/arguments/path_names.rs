@@ -59,7 +59,9 @@ mod tests {
 
     #[test]
     fn paths_name_what_the_task_knows() {
-        let pairs = |pairs: &[(&str, &str)]| pairs.iter().map(|(name, value)| ((*name).to_string(), (*value).to_string())).collect();
+        let pairs = |pairs: &[(&str, &str)]| {
+            pairs.iter().map(|(name, value)| ((*name).to_string(), (*value).to_string())).collect()
+        };
         let names = PathNames {
             variables: pairs(&[("HOME", "/none"), ("HOME", "/home/me"), ("STAGE", "test")]),
             homes: pairs(&[("planned", "/srv/planned")]),

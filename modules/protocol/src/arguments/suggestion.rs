@@ -2,7 +2,9 @@
 
 /// Returns the name in `known` that is closest to `wrong`, if any is close enough.
 pub fn nearest<'a>(wrong: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-    let near = |name: &'a str| Some((distance_up_to(1 + name.len().max(wrong.len()) / 4, wrong, name)?, name));
+    let near = |name: &'a str| {
+        Some((distance_up_to(1 + name.len().max(wrong.len()) / 4, wrong, name)?, name))
+    };
     known.into_iter().filter_map(near).min_by_key(|(d, _)| *d).map(|(_, name)| name)
 }
 
@@ -20,8 +22,12 @@ fn distance_up_to(most: usize, a: &str, b: &str) -> Option<usize> {
     for (text, sign) in [(a, 1), (b, -1)] {
         text.chars().for_each(|letter| surplus[letter as usize % 32] += sign);
     }
-    let (more, fewer) = surplus.iter().fold((0, 0), |(more, fewer), count| (more + count.max(&0), fewer - count.min(&0)));
-    (more.max(fewer).unsigned_abs() <= most).then(|| distance(a, b)).filter(|distance| *distance <= most)
+    let (more, fewer) = surplus
+        .iter()
+        .fold((0, 0), |(more, fewer), count| (more + count.max(&0), fewer - count.min(&0)));
+    (more.max(fewer).unsigned_abs() <= most)
+        .then(|| distance(a, b))
+        .filter(|distance| *distance <= most)
 }
 
 /// Damerau-Levenshtein distance (adjacent transpositions count once).
@@ -49,11 +55,17 @@ mod tests {
 
     #[test]
     fn counting_letters_rules_out_no_name_that_is_near() {
-        let words =
-            ["", "apt", "atp", "apk", "Apt", "äpt", "copy", "cpoy", "coppy", "template", "tempalte", "get_url", "geturl", "lru_teg"];
+        let words = [
+            "", "apt", "atp", "apk", "Apt", "äpt", "copy", "cpoy", "coppy", "template", "tempalte",
+            "get_url", "geturl", "lru_teg",
+        ];
         for (a, b) in words.iter().flat_map(|a| words.map(|b| (a, b))) {
             for most in 0..4 {
-                assert_eq!(distance_up_to(most, a, b), Some(distance(a, b)).filter(|found| *found <= most), "{a} {b} {most}");
+                assert_eq!(
+                    distance_up_to(most, a, b),
+                    Some(distance(a, b)).filter(|found| *found <= most),
+                    "{a} {b} {most}"
+                );
             }
         }
     }

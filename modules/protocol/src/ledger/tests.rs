@@ -5,7 +5,15 @@ use super::*;
 fn run(id: &str, complete: bool) -> Run {
     let hosts = vec![HostRun { host: "web".into(), ok: 1, complete, ..HostRun::default() }];
     let text = String::new;
-    Run { id: id.into(), project: "shop".into(), by: "me@here".into(), began: text(), ended: text(), hosts, clone: None }
+    Run {
+        id: id.into(),
+        project: "shop".into(),
+        by: "me@here".into(),
+        began: text(),
+        ended: text(),
+        hosts,
+        clone: None,
+    }
 }
 
 fn seen(identity: &str, resources: &[&str], changed: bool) -> Seen {
@@ -27,14 +35,22 @@ fn seen(identity: &str, resources: &[&str], changed: bool) -> Seen {
         secret: false,
     };
     let args = Some(serde_json::json!({"path": identity}));
-    Seen { record, module: "copy".into(), args, environment: Vec::new(), changed, resources: resources.iter().map(resource).collect() }
+    Seen {
+        record,
+        module: "copy".into(),
+        args,
+        environment: Vec::new(),
+        changed,
+        resources: resources.iter().map(resource).collect(),
+    }
 }
 
 /// Formats each task as `resources since/set`, followed by the run that dropped it.
 fn summarize(ledger: &Ledger) -> Vec<String> {
     let task = |task: &Task| {
         let names: Vec<&str> = task.resources.iter().map(|r| r.name.as_str()).collect();
-        let dropped = task.dropped.as_ref().map(|run| format!(" dropped {run}")).unwrap_or_default();
+        let dropped =
+            task.dropped.as_ref().map(|run| format!(" dropped {run}")).unwrap_or_default();
         format!("{} {}/{}{dropped}", names.join(" "), task.since, task.set)
     };
     ledger.tasks.iter().map(task).collect()
@@ -45,14 +61,19 @@ fn what_is_declared_is_kept_with_its_runs() {
     let mut ledger = Ledger::default();
     ledger.close(run("1", true), vec![seen("a", &["/a"], true), seen("b", &["/b"], true)]);
     assert_eq!(summarize(&ledger), ["/a 1/1", "/b 1/1"]);
-    ledger.close(run("2", true), vec![seen("a", &["/a"], false), seen("other words", &["/b"], true)]);
+    ledger
+        .close(run("2", true), vec![seen("a", &["/a"], false), seen("other words", &["/b"], true)]);
     assert_eq!(summarize(&ledger), ["/a 1/1", "/b 1/2"]);
     ledger.close(run("3", false), vec![seen("a", &["/a"], false)]);
     assert_eq!(summarize(&ledger), ["/a 1/1", "/b 1/2"], "an incomplete run drops nothing");
     ledger.close(run("4", true), vec![seen("a", &["/a"], false)]);
     assert_eq!(summarize(&ledger), ["/b 1/2 dropped 4", "/a 1/1"]);
     ledger.close(run("5", true), vec![seen("a", &["/a"], false), seen("c", &["/b"], false)]);
-    assert_eq!(summarize(&ledger), ["/a 1/1", "/b 1/2"], "declared again, and unchanged since the second run");
+    assert_eq!(
+        summarize(&ledger),
+        ["/a 1/1", "/b 1/2"],
+        "declared again, and unchanged since the second run"
+    );
     let before = ledger.clone();
     ledger.close(run("6", true), vec![seen("c", &["/b"], false), seen("a", &["/a"], false)]);
     assert_eq!(ledger, before, "nothing is new");
@@ -75,7 +96,10 @@ fn a_task_that_tells_its_resources_only_when_it_changes_them_keeps_them() {
 fn other_arguments_of_a_task_that_tells_nothing_give_nothing_up() {
     let mut ledger = Ledger::default();
     ledger.close(run("1", true), vec![seen("a", &["/a"], true), seen("b", &["/b"], true)]);
-    ledger.close(run("2", true), vec![seen("a waits longer", &[], false), seen("b waits longer", &[], false)]);
+    ledger.close(
+        run("2", true),
+        vec![seen("a waits longer", &[], false), seen("b waits longer", &[], false)],
+    );
     assert_eq!(summarize(&ledger), ["/a 1/1", "/b 1/1"]);
     let fewer = vec![seen("b waits", &[], false)];
     assert_eq!(ledger.clone().undeclared(&run("3", true), fewer).0.len(), 2, "it may be either");
@@ -91,9 +115,20 @@ fn what_the_last_task_left_is_kept() {
         seen
     };
     let mut ledger = Ledger::default();
-    ledger.close(run("1", true), vec![seen("a", &["/a", "/b"], true), gone("not a", "/a"), gone("not c", "/c"), seen("c", &["/c"], true)]);
+    ledger.close(
+        run("1", true),
+        vec![
+            seen("a", &["/a", "/b"], true),
+            gone("not a", "/a"),
+            gone("not c", "/c"),
+            seen("c", &["/c"], true),
+        ],
+    );
     assert_eq!(summarize(&ledger), ["/b 1/1", "/a 1/1", "/c 1/1"]);
-    assert_eq!(ledger.tasks.iter().map(|t| t.resources[0].absent).collect::<Vec<_>>(), [false, true, false]);
+    assert_eq!(
+        ledger.tasks.iter().map(|t| t.resources[0].absent).collect::<Vec<_>>(),
+        [false, true, false]
+    );
 }
 
 #[test]
@@ -101,7 +136,10 @@ fn other_projects_and_hosts_are_left_alone() {
     let mut ledger = Ledger::default();
     ledger.close(run("1", true), vec![seen("a", &["/a"], true)]);
     ledger.close(Run { project: "other".into(), ..run("2", true) }, Vec::new());
-    let elsewhere = Run { hosts: vec![HostRun { host: "db".into(), ..run("", true).hosts[0].clone() }], ..run("3", true) };
+    let elsewhere = Run {
+        hosts: vec![HostRun { host: "db".into(), ..run("", true).hosts[0].clone() }],
+        ..run("3", true)
+    };
     ledger.close(elsewhere, Vec::new());
     assert_eq!(summarize(&ledger), ["/a 1/1"]);
 }
@@ -109,16 +147,26 @@ fn other_projects_and_hosts_are_left_alone() {
 #[test]
 fn what_is_declared_no_longer_is_told_before_it_is_written_down() {
     let mut ledger = Ledger::default();
-    ledger.close(run("1", true), vec![seen("a", &["/a"], true), seen("b", &["/b"], true), seen("c", &["/c"], false)]);
+    ledger.close(
+        run("1", true),
+        vec![seen("a", &["/a"], true), seen("b", &["/b"], true), seen("c", &["/c"], false)],
+    );
     let mut theirs = seen("a", &["/a"], false);
     theirs.record.project = "other".into();
     ledger.close(Run { project: "other".into(), ..run("2", true) }, vec![theirs]);
     let again = seen("c", &["/c"], false);
     let (gone, others) = ledger.clone().undeclared(&run("3", true), vec![again.clone()]);
-    let names: Vec<&str> = gone.iter().flat_map(|task| &task.resources).map(|r| r.name.as_str()).collect();
+    let names: Vec<&str> =
+        gone.iter().flat_map(|task| &task.resources).map(|r| r.name.as_str()).collect();
     assert_eq!(names, ["/a", "/b"]);
-    assert_eq!(others.iter().map(|(r, by)| format!("{} {by}", r.name)).collect::<Vec<_>>(), ["/a the project other"]);
-    assert!(ledger.clone().undeclared(&run("3", false), vec![again.clone()]).0.is_empty(), "not all of it was done");
+    assert_eq!(
+        others.iter().map(|(r, by)| format!("{} {by}", r.name)).collect::<Vec<_>>(),
+        ["/a the project other"]
+    );
+    assert!(
+        ledger.clone().undeclared(&run("3", false), vec![again.clone()]).0.is_empty(),
+        "not all of it was done"
+    );
     ledger.close(run("3", true), vec![again]);
     let left = gone[0].resources.clone();
     ledger.forget(&Undone { task: gone[0].clone(), left });

@@ -39,7 +39,10 @@ pub fn encode_with_room<T: Serialize>(message: &T, content: usize) -> io::Result
     rmp_serde::encode::write_named(&mut bytes, message).map_err(io::Error::other)?;
     let length = bytes.len() - 4;
     if length > FRAME_LIMIT {
-        return Err(io::Error::new(io::ErrorKind::InvalidData, format!("a message of {length} bytes exceeds the limit of {FRAME_LIMIT}")));
+        return Err(io::Error::new(
+            io::ErrorKind::InvalidData,
+            format!("a message of {length} bytes exceeds the limit of {FRAME_LIMIT}"),
+        ));
     }
     bytes[..4].copy_from_slice(&(length as u32).to_le_bytes());
     Ok(bytes)
@@ -53,15 +56,22 @@ pub fn compressed(frame: Vec<u8>) -> Vec<u8> {
         return frame;
     }
     match zstd::bulk::compress(message, 1) {
-        Ok(small) if small.len() < message.len() / 16 * 15 => [&(small.len() as u32 | COMPRESSED_FLAG).to_le_bytes()[..], &small].concat(),
+        Ok(small) if small.len() < message.len() / 16 * 15 => {
+            [&(small.len() as u32 | COMPRESSED_FLAG).to_le_bytes()[..], &small].concat()
+        }
         _ => frame,
     }
 }
 
 fn decompressed(message: &[u8]) -> io::Result<Vec<u8>> {
-    let size = zstd::zstd_safe::get_frame_content_size(message).ok().flatten().and_then(|size| usize::try_from(size).ok());
+    let size = zstd::zstd_safe::get_frame_content_size(message)
+        .ok()
+        .flatten()
+        .and_then(|size| usize::try_from(size).ok());
     let size = size.filter(|size| *size <= FRAME_LIMIT);
-    let unfit = || io::Error::new(io::ErrorKind::InvalidData, "a compressed message is damaged, or too large");
+    let unfit = || {
+        io::Error::new(io::ErrorKind::InvalidData, "a compressed message is damaged, or too large")
+    };
     zstd::bulk::decompress(message, size.ok_or_else(unfit)?)
 }
 
@@ -73,9 +83,13 @@ pub fn read_frame<T: for<'de> Deserialize<'de>>(from: &mut impl Read) -> io::Res
         other => other?,
     }
     let length = u32::from_le_bytes(length);
-    let (is_compressed, length) = (length & COMPRESSED_FLAG != 0, (length & !COMPRESSED_FLAG) as usize);
+    let (is_compressed, length) =
+        (length & COMPRESSED_FLAG != 0, (length & !COMPRESSED_FLAG) as usize);
     if length > FRAME_LIMIT {
-        return Err(io::Error::new(io::ErrorKind::InvalidData, format!("a message of {length} bytes exceeds the limit of {FRAME_LIMIT}")));
+        return Err(io::Error::new(
+            io::ErrorKind::InvalidData,
+            format!("a message of {length} bytes exceeds the limit of {FRAME_LIMIT}"),
+        ));
     }
     let mut bytes = vec![0; length];
     from.read_exact(&mut bytes)?;
@@ -101,7 +115,11 @@ mod tests {
     fn messages_travel() {
         let mut frames = Vec::new();
         let data: Vec<u8> = (0..=255).collect();
-        write_frame(&mut frames, &ToAgent::Blob { hash: "h".into(), data: data.clone(), last: true }).expect("written");
+        write_frame(
+            &mut frames,
+            &ToAgent::Blob { hash: "h".into(), data: data.clone(), last: true },
+        )
+        .expect("written");
         assert!(frames.len() < data.len() + 40, "bytes travel as bytes: {}", frames.len());
         write_frame(&mut frames, &ToAgent::PutOverlay(data.clone())).expect("written");
         write_frame(&mut frames, &ToAgent::Stop).expect("written");
@@ -115,7 +133,9 @@ mod tests {
 
     #[test]
     fn messages_travel_compressed_where_that_saves() {
-        let blob = |data: Vec<u8>| encode(&ToAgent::Blob { hash: "h".into(), data, last: true }).expect("encoded");
+        let blob = |data: Vec<u8>| {
+            encode(&ToAgent::Blob { hash: "h".into(), data, last: true }).expect("encoded")
+        };
         let mut state = 1_u32;
         let mut noise = || {
             state = state.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
@@ -130,16 +150,32 @@ mod tests {
         assert!(frames.len() < data.len() / 100, "{}", frames.len());
         frames.extend(encode(&ToAgent::Stop).expect("encoded"));
         let mut from = frames.as_slice();
-        assert!(matches!(read_frame(&mut from), Ok(Some(ToAgent::Blob { data: got, last: true, .. })) if got == data));
+        assert!(
+            matches!(read_frame(&mut from), Ok(Some(ToAgent::Blob { data: got, last: true, .. })) if got == data)
+        );
         assert!(matches!(read_frame(&mut from), Ok(Some(ToAgent::Stop))));
     }
 
     #[test]
     fn a_newer_side_may_say_more() {
-        let newer =
-            Value::map([("id", Value::Int(1)), ("module", Value::str("m")), ("args", Value::map::<&str>([])), ("later", Value::Null)]);
-        let older = Value::map([("live", Value::Bool(true)), ("environment", Value::list([])), ("timeout", Value::Int(0))]);
-        let both: Map = newer.as_map().into_iter().chain(older.as_map()).flatten().map(|(k, v)| (k.clone(), v.clone())).collect();
+        let newer = Value::map([
+            ("id", Value::Int(1)),
+            ("module", Value::str("m")),
+            ("args", Value::map::<&str>([])),
+            ("later", Value::Null),
+        ]);
+        let older = Value::map([
+            ("live", Value::Bool(true)),
+            ("environment", Value::list([])),
+            ("timeout", Value::Int(0)),
+        ]);
+        let both: Map = newer
+            .as_map()
+            .into_iter()
+            .chain(older.as_map())
+            .flatten()
+            .map(|(k, v)| (k.clone(), v.clone()))
+            .collect();
         let bytes = encode(&Value::from(both)).expect("encoded");
         let request: Request = decode(&bytes[4..]).expect("what is not known is passed over");
         assert_eq!((request.id, request.module.as_str(), request.live), (1, "m", true));
@@ -148,7 +184,13 @@ mod tests {
     #[test]
     fn broken_frames_are_refused() {
         let too_long = (FRAME_LIMIT as u32 + 1).to_le_bytes();
-        for bytes in [&too_long[..], &[5, 0, 0, 0, 1][..], &[1, 0, 0, 0, 0xc1][..], &[1, 0, 0, 0x80, 0xc1][..], &[1, 0][..]] {
+        for bytes in [
+            &too_long[..],
+            &[5, 0, 0, 0, 1][..],
+            &[1, 0, 0, 0, 0xc1][..],
+            &[1, 0, 0, 0x80, 0xc1][..],
+            &[1, 0][..],
+        ] {
             let mut from = bytes;
             // A truncated length is the end of the stream: the other side has died.
             let read = read_frame::<ToAgent>(&mut from);

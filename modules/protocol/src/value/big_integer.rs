@@ -1,7 +1,8 @@
 //! Integers that do not fit in `Value::Int`.
 //!
-//! `Value` is a released enum and cannot gain a variant. A big integer is therefore a `Value::Str` of its decimal digits whose allocation
-//! is recorded here. Clones share the allocation and stay integers. Code that does not check for big integers sees the exact digits.
+//! `Value` is a released enum and cannot gain a variant. A big integer is therefore a `Value::Str`
+//! of its decimal digits whose allocation is recorded here. Clones share the allocation and stay
+//! integers. Code that does not check for big integers sees the exact digits.
 
 use super::Value;
 use std::collections::HashMap;
@@ -10,7 +11,8 @@ use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};
 /// The number of digits of `i64::MAX`. Shorter strings are never big integers.
 const MIN_DIGITS: usize = 19;
 
-/// The strings that are big integers, by address. The weak reference keeps the allocator from reusing an address that is still listed.
+/// The strings that are big integers, by address. The weak reference keeps the allocator from
+/// reusing an address that is still listed.
 static BIG_INTEGERS: LazyLock<Mutex<HashMap<usize, Weak<str>>>> = LazyLock::new(Mutex::default);
 
 fn is_decimal(text: &str) -> bool {
@@ -38,10 +40,16 @@ impl Value {
         Some(Value::Str(digits))
     }
 
-    /// Returns the decimal digits of an integer that does not fit in 64 bits, or `None` for any other value.
+    /// Returns the decimal digits of an integer that does not fit in 64 bits, or `None` for any
+    /// other value.
     pub fn as_big_integer(&self) -> Option<&str> {
         let Value::Str(digits) = self else { return None };
-        let is_listed = || BIG_INTEGERS.lock().unwrap_or_else(PoisonError::into_inner).contains_key(&digits.as_ptr().addr());
+        let is_listed = || {
+            BIG_INTEGERS
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .contains_key(&digits.as_ptr().addr())
+        };
         (digits.len() >= MIN_DIGITS && is_decimal(digits) && is_listed()).then_some(digits)
     }
 }
@@ -55,7 +63,8 @@ mod tests {
     #[test]
     fn a_big_integer_differs_from_a_string_of_the_same_digits() {
         let both = Value::list([Value::integer(DIGITS).unwrap(), Value::str(DIGITS)]);
-        let over_the_wire: Value = rmp_serde::from_slice(&rmp_serde::to_vec_named(&both).unwrap()).unwrap();
+        let over_the_wire: Value =
+            rmp_serde::from_slice(&rmp_serde::to_vec_named(&both).unwrap()).unwrap();
         let from_json = Value::parse_json(&format!("[{DIGITS}, \"{DIGITS}\"]")).unwrap();
         for value in [both, over_the_wire, from_json] {
             assert_eq!(value.to_string(), format!("[{DIGITS}, '{DIGITS}']"));

@@ -24,11 +24,16 @@ pub(super) fn parse(text: &str) -> Result<Value, serde_json::Error> {
 
 fn restore_integers(value: &Value) -> Value {
     match value {
-        Value::Str(text) => {
-            text.strip_prefix(INTEGER_TAG).map_or_else(|| value.clone(), |digits| Value::integer(digits).unwrap_or(digits.into()))
-        }
+        Value::Str(text) => text.strip_prefix(INTEGER_TAG).map_or_else(
+            || value.clone(),
+            |digits| Value::integer(digits).unwrap_or(digits.into()),
+        ),
         Value::List(items) => Value::list(items.iter().map(restore_integers)),
-        Value::Map(map) => map.iter().map(|(key, item)| (key.clone(), restore_integers(item))).collect::<super::Map>().into(),
+        Value::Map(map) => map
+            .iter()
+            .map(|(key, item)| (key.clone(), restore_integers(item)))
+            .collect::<super::Map>()
+            .into(),
         other => other.clone(),
     }
 }
@@ -36,7 +41,8 @@ fn restore_integers(value: &Value) -> Value {
 /// An integer with up to this many digits always fits in 64 bits.
 const MAX_SAFE_DIGITS: usize = 18;
 
-/// Rewrites each integer beyond 64 bits as a string of `prefix` and its digits. The JSON parser would round it to a float.
+/// Rewrites each integer beyond 64 bits as a string of `prefix` and its digits. The JSON parser
+/// would round it to a float.
 fn quote_big_integers<'t>(text: &'t str, prefix: &str) -> Cow<'t, str> {
     let bytes = text.as_bytes();
     let (mut out, mut copied, mut at) = (String::new(), 0, 0);
@@ -47,9 +53,15 @@ fn quote_big_integers<'t>(text: &'t str, prefix: &str) -> Cow<'t, str> {
                 at += if bytes[at] == b'\\' { 2 } else { 1 };
             }
         } else if bytes[at] == b'-' || bytes[at].is_ascii_digit() {
-            let length = bytes[at..].iter().take_while(|b| b.is_ascii_digit() || b"+-.eE".contains(b)).count();
+            let length = bytes[at..]
+                .iter()
+                .take_while(|b| b.is_ascii_digit() || b"+-.eE".contains(b))
+                .count();
             let number = &text[at..at + length];
-            if length > MAX_SAFE_DIGITS && number.bytes().all(|b| b == b'-' || b.is_ascii_digit()) && number.parse::<i64>().is_err() {
+            if length > MAX_SAFE_DIGITS
+                && number.bytes().all(|b| b == b'-' || b.is_ascii_digit())
+                && number.parse::<i64>().is_err()
+            {
                 out += &text[copied..at];
                 out += &format!("\"{prefix}{number}\"");
                 copied = at + length;

@@ -17,14 +17,23 @@ impl fmt::Display for Value {
 /// Splits a string like Python's `splitlines()`, which also splits at carriage returns and other
 /// line separators.
 pub fn lines(text: &str) -> Vec<&str> {
-    let is_end = |c: char| matches!(c, '\n' | '\r' | '\x0b' | '\x0c' | '\x1c'..='\x1e' | '\u{85}' | '\u{2028}' | '\u{2029}');
+    let is_end = |c: char| {
+        matches!(
+            c,
+            '\n' | '\r' | '\x0b' | '\x0c' | '\x1c'..='\x1e' | '\u{85}' | '\u{2028}' | '\u{2029}'
+        )
+    };
     let mut found = Vec::new();
     let mut rest = text;
     while !rest.is_empty() {
         let (line, after) = match rest.find(is_end) {
             None => (rest, ""),
             Some(at) => {
-                let end = if rest[at..].starts_with("\r\n") { 2 } else { rest[at..].chars().next().map_or(1, char::len_utf8) };
+                let end = if rest[at..].starts_with("\r\n") {
+                    2
+                } else {
+                    rest[at..].chars().next().map_or(1, char::len_utf8)
+                };
                 (&rest[..at], &rest[at + end..])
             }
         };
@@ -111,7 +120,9 @@ pub fn python_quoted(text: &str) -> String {
     out.push(quote);
     for c in text.chars() {
         match c {
-            c if let Some(surrogate) = crate::byte_text::surrogate(c) => out.push_str(&format!("\\u{surrogate:04x}")),
+            c if let Some(surrogate) = crate::byte_text::surrogate(c) => {
+                out.push_str(&format!("\\u{surrogate:04x}"))
+            }
             '\n' => out.push_str("\\n"),
             '\r' => out.push_str("\\r"),
             '\t' => out.push_str("\\t"),
@@ -120,7 +131,9 @@ pub fn python_quoted(text: &str) -> String {
                 out.push('\\');
                 out.push(c);
             }
-            c if (c as u32) < 0x20 || c as u32 == 0x7f => out.push_str(&format!("\\x{:02x}", c as u32)),
+            c if (c as u32) < 0x20 || c as u32 == 0x7f => {
+                out.push_str(&format!("\\x{:02x}", c as u32))
+            }
             c => out.push(c),
         }
     }

@@ -108,7 +108,9 @@ impl<'de> Deserialize<'de> for Value {
                 while let Some((k, v)) = access.next_entry::<Value, Value>()? {
                     match k.as_str() {
                         Some(UNKNOWN) => return Ok(Value::unknown(v.as_str().unwrap_or_default())),
-                        Some(INTEGER) => return Ok(v.as_str().and_then(Value::integer).unwrap_or(v)),
+                        Some(INTEGER) => {
+                            return Ok(v.as_str().and_then(Value::integer).unwrap_or(v));
+                        }
                         Some(SHOWN) => shown = Some(v),
                         Some(SECRET) => {
                             return Ok(match shown.as_ref().and_then(Value::as_str) {

@@ -100,7 +100,13 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = host.resolve(&args.path)?;
     if args.state == State::Absent {
-        return gone(&path, sources(args), args.return_content.then_some("certificate"), args.backup, host);
+        return gone(
+            &path,
+            sources(args),
+            args.return_content.then_some("certificate"),
+            args.backup,
+            host,
+        );
     }
     let own = check(args)?;
     let shown = path.display().to_string();
@@ -114,66 +120,112 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         _ => false,
     };
     let make = |_: &mut Host| Ok(fresh.unwrap_or_default());
-    let outcome = settle(&path, args.desired(), same && !args.force, args.backup, outcome, host, make)?;
-    let outcome = if args.return_content { outcome.with("certificate", returned(&path, host)?) } else { outcome };
+    let outcome =
+        settle(&path, args.desired(), same && !args.force, args.backup, outcome, host, make)?;
+    let outcome = if args.return_content {
+        outcome.with("certificate", returned(&path, host)?)
+    } else {
+        outcome
+    };
     Ok(told(&host.files().read(&path)?.unwrap_or_default(), outcome))
 }
 
 /// Validates the arguments, and returns true if the certificate is to be self-signed.
 pub(super) fn check(args: &Args) -> Result<bool, ModuleError> {
     let Some(provider) = args.provider else {
-        return Err(ModuleError::failed("state is present but all of the following are missing: provider"));
+        return Err(ModuleError::failed(
+            "state is present but all of the following are missing: provider",
+        ));
     };
     if provider == Provider::Acme {
-        return Err(Failure::new("the provider acme is not supported").hint("run an ACME client of the host, e.g. certbot").into());
+        return Err(Failure::new("the provider acme is not supported")
+            .hint("run an ACME client of the host, e.g. certbot")
+            .into());
     }
-    for (path, content, names) in
-        [(&args.csr_path, &args.csr_content, "csr_path|csr_content"), (&args.ownca_path, &args.ownca_content, "ownca_path|ownca_content")]
-    {
+    for (path, content, names) in [
+        (&args.csr_path, &args.csr_content, "csr_path|csr_content"),
+        (&args.ownca_path, &args.ownca_content, "ownca_path|ownca_content"),
+    ] {
         if path.is_some() && content.is_some() {
             return Err(ModuleError::failed(format!("parameters are mutually exclusive: {names}")));
         }
     }
     let own = provider == Provider::SelfSigned;
-    let (name, version) = if own { ("selfsigned_version", args.selfsigned_version) } else { ("ownca_version", args.ownca_version) };
+    let (name, version) = if own {
+        ("selfsigned_version", args.selfsigned_version)
+    } else {
+        ("ownca_version", args.ownca_version)
+    };
     if version != 3 {
-        return Err(ModuleError::failed(format!("value of {name} must be one of: 3, got: {version}")));
+        return Err(ModuleError::failed(format!(
+            "value of {name} must be one of: 3, got: {version}"
+        )));
     }
     Ok(own)
 }
 
 /// Returns true if the existing certificate has the same content as the new one and, with `ownca`,
 /// is signed by the same CA.
-pub(super) fn says_the_same(args: &Args, there: &[u8], fresh: &[u8], host: &mut Host) -> Result<bool, ModuleError> {
-    let (is, wanted) = (text(there.to_vec(), args.ignore_timestamps, host)?, text(fresh.to_vec(), args.ignore_timestamps, host)?);
-    Ok(is.is_some() && is == wanted && (args.provider == Some(Provider::SelfSigned) || is_signed_by(args, there, host)?))
+pub(super) fn says_the_same(
+    args: &Args,
+    there: &[u8],
+    fresh: &[u8],
+    host: &mut Host,
+) -> Result<bool, ModuleError> {
+    let (is, wanted) = (
+        text(there.to_vec(), args.ignore_timestamps, host)?,
+        text(fresh.to_vec(), args.ignore_timestamps, host)?,
+    );
+    Ok(is.is_some()
+        && is == wanted
+        && (args.provider == Some(Provider::SelfSigned) || is_signed_by(args, there, host)?))
 }
 
-/// Returns an outcome with the paths of the CSR, the private key and, for `ownca`, the CA's certificate and key.
+/// Returns an outcome with the paths of the CSR, the private key and, for `ownca`, the CA's
+/// certificate and key.
 pub(super) fn sources(args: &Args) -> Outcome {
     let place = |path: &Option<PathBuf>| path.as_ref().map(|path| path.display().to_string());
-    let outcome = Outcome::new().with("csr", place(&args.csr_path)).with("privatekey", place(&args.privatekey_path));
+    let outcome = Outcome::new()
+        .with("csr", place(&args.csr_path))
+        .with("privatekey", place(&args.privatekey_path));
     match args.provider {
-        Some(Provider::OwnCa) => outcome.with("ca_cert", place(&args.ownca_path)).with("ca_privatekey", place(&args.ownca_privatekey_path)),
+        Some(Provider::OwnCa) => outcome
+            .with("ca_cert", place(&args.ownca_path))
+            .with("ca_privatekey", place(&args.ownca_privatekey_path)),
         _ => outcome,
     }
 }
 
-/// Adds a certificate's `notBefore`, `notAfter` and `serial_number` to the return values; unknown if it cannot be parsed, as in a plan.
+/// Adds a certificate's `notBefore`, `notAfter` and `serial_number` to the return values; unknown
+/// if it cannot be parsed, as in a plan.
 pub(super) fn told(certificate: &[u8], outcome: Outcome) -> Outcome {
-    let names = [("not_before", "notBefore"), ("not_after", "notAfter"), ("serial_number", "serial_number")];
+    let names = [
+        ("not_before", "notBefore"),
+        ("not_after", "notAfter"),
+        ("serial_number", "serial_number"),
+    ];
     let Ok(said) = describe(certificate) else {
         // The plan has yet to create the certificate.
         return names.iter().fold(outcome, |outcome, (_, name)| outcome.with_unknown(name));
     };
-    let known = said.into_iter().filter_map(|(name, value)| Some((names.iter().find(|(own, _)| *own == name)?.1, value)));
+    let known = said
+        .into_iter()
+        .filter_map(|(name, value)| Some((names.iter().find(|(own, _)| *own == name)?.1, value)));
     known.fold(outcome, |outcome, (name, value)| outcome.with(name, value))
 }
 
-/// Signs a certificate from the arguments without writing it, self-signed if `own`, and returns it as PEM. Returns `None` in a plan that
-/// has yet to create one of its input files.
-pub(super) fn candidate(args: &Args, own: bool, host: &mut Host) -> Result<Option<Vec<u8>>, ModuleError> {
-    for path in [&args.csr_path, &args.privatekey_path, &args.ownca_path, &args.ownca_privatekey_path].into_iter().flatten() {
+/// Signs a certificate from the arguments without writing it, self-signed if `own`, and returns it
+/// as PEM. Returns `None` in a plan that has yet to create one of its input files.
+pub(super) fn candidate(
+    args: &Args,
+    own: bool,
+    host: &mut Host,
+) -> Result<Option<Vec<u8>>, ModuleError> {
+    for path in
+        [&args.csr_path, &args.privatekey_path, &args.ownca_path, &args.ownca_privatekey_path]
+            .into_iter()
+            .flatten()
+    {
         if host.is_to_be_made(path) {
             return Ok(None);
         }
@@ -192,19 +244,29 @@ pub(super) fn candidate(args: &Args, own: bool, host: &mut Host) -> Result<Optio
         }
     };
     let request = request(args, own, &key, host)?;
-    let names = if own { args.selfsigned_create_subject_key_identifier } else { args.ownca_create_subject_key_identifier };
-    let provided = super::csr::text(request.clone(), host)?.unwrap_or_default().contains("Subject Key Identifier");
+    let names = if own {
+        args.selfsigned_create_subject_key_identifier
+    } else {
+        args.ownca_create_subject_key_identifier
+    };
+    let provided = super::csr::text(request.clone(), host)?
+        .unwrap_or_default()
+        .contains("Subject Key Identifier");
     let mut extensions = Vec::new();
     match names {
         KeyName::Always => extensions.push("subjectKeyIdentifier=hash"),
         KeyName::IfNotProvided if !provided => extensions.push("subjectKeyIdentifier=hash"),
-        KeyName::Never if !provided => extensions.extend(suppress_key_identifier("subjectKeyIdentifier=none", host)?),
+        KeyName::Never if !provided => {
+            extensions.extend(suppress_key_identifier("subjectKeyIdentifier=none", host)?)
+        }
         KeyName::IfNotProvided | KeyName::Never => {}
     }
     if !own {
         match args.ownca_create_authority_key_identifier {
             true => extensions.push("authorityKeyIdentifier=keyid:always"),
-            false => extensions.extend(suppress_key_identifier("authorityKeyIdentifier=none", host)?),
+            false => {
+                extensions.extend(suppress_key_identifier("authorityKeyIdentifier=none", host)?)
+            }
         }
     }
     let (digest, from, to) = match own {
@@ -215,8 +277,26 @@ pub(super) fn candidate(args: &Args, own: bool, host: &mut Host) -> Result<Optio
     let (from, to) = (moment(from, now)?, moment(to, now)?);
     key.with(host, |host, key_file, pass| {
         with_ca_config(&extensions, host, |host, config| {
-            let mut words = vec!["ca", "-batch", "-notext", "-preserveDN", "-config", config, "-in", "/dev/stdin"];
-            words.extend(["-md", digest, "-startdate", &from, "-enddate", &to, "-keyfile", key_file]);
+            let mut words = vec![
+                "ca",
+                "-batch",
+                "-notext",
+                "-preserveDN",
+                "-config",
+                config,
+                "-in",
+                "/dev/stdin",
+            ];
+            words.extend([
+                "-md",
+                digest,
+                "-startdate",
+                &from,
+                "-enddate",
+                &to,
+                "-keyfile",
+                key_file,
+            ]);
             words.extend(pass);
             let run = |host: &mut Host, more: &[&str]| {
                 let words: Vec<&str> = words.iter().chain(more).copied().collect();
@@ -242,7 +322,10 @@ pub(super) fn candidate(args: &Args, own: bool, host: &mut Host) -> Result<Optio
 /// Returns `line`, an extension such as `subjectKeyIdentifier=none` that stops openssl from adding
 /// a key identifier. Returns `None` for OpenSSL 1, which adds no identifier and does not support
 /// `none`.
-fn suppress_key_identifier(line: &'static str, host: &mut Host) -> Result<Option<&'static str>, ModuleError> {
+fn suppress_key_identifier(
+    line: &'static str,
+    host: &mut Host,
+) -> Result<Option<&'static str>, ModuleError> {
     let version = host.query(&openssl(&["version"], None, None))?.text();
     Ok((!version.starts_with("OpenSSL 1.")).then_some(line))
 }
@@ -265,7 +348,8 @@ fn with_ca_config<T>(
     })
 }
 
-/// Returns the task's CSR. For a self-signed certificate (`own`) without one, generates a CSR with an empty subject.
+/// Returns the task's CSR. For a self-signed certificate (`own`) without one, generates a CSR with
+/// an empty subject.
 fn request(args: &Args, own: bool, key: &Key<'_>, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
     if let Some(content) = &args.csr_content {
         return Ok(content.as_bytes().to_vec());
@@ -275,28 +359,45 @@ fn request(args: &Args, own: bool, key: &Key<'_>, host: &mut Host) -> Result<Vec
         return Ok(host.files().read(path)?.unwrap_or_default());
     }
     if !own {
-        return Err(ModuleError::failed("csr_path or csr_content is required for the provider ownca"));
+        return Err(ModuleError::failed(
+            "csr_path or csr_content is required for the provider ownca",
+        ));
     }
     let config = "[req]\nprompt=no\ndistinguished_name=dn\n[dn]\n";
     key.with(host, |host, file, pass| {
         host.with_private_file("request.cnf", config.as_bytes(), |host, config| {
             let config = config.display().to_string();
             let words: Vec<&str> =
-                ["req", "-new", "-batch", "-key", file, "-config", &config, "-subj", "/"].into_iter().chain(pass.iter().copied()).collect();
-            Ok(host.query(&openssl(&words, key.passphrase, None))?.require("openssl cannot make the request")?.stdout)
+                ["req", "-new", "-batch", "-key", file, "-config", &config, "-subj", "/"]
+                    .into_iter()
+                    .chain(pass.iter().copied())
+                    .collect();
+            Ok(host
+                .query(&openssl(&words, key.passphrase, None))?
+                .require("openssl cannot make the request")?
+                .stdout)
         })
     })
 }
 
-/// Calls `work` with the path of the CA's certificate, written to a temporary file if the task gives its content.
-fn authority<T>(args: &Args, host: &mut Host, work: impl FnOnce(&mut Host, &str) -> Result<T, ModuleError>) -> Result<T, ModuleError> {
+/// Calls `work` with the path of the CA's certificate, written to a temporary file if the task
+/// gives its content.
+fn authority<T>(
+    args: &Args,
+    host: &mut Host,
+    work: impl FnOnce(&mut Host, &str) -> Result<T, ModuleError>,
+) -> Result<T, ModuleError> {
     match (&args.ownca_content, &args.ownca_path) {
-        (Some(content), _) => host.with_private_file("ca.pem", content.as_bytes(), |host, file| work(host, &file.display().to_string())),
+        (Some(content), _) => host.with_private_file("ca.pem", content.as_bytes(), |host, file| {
+            work(host, &file.display().to_string())
+        }),
         (None, Some(path)) => {
             needs(path, "authority's certificate", host)?;
             work(host, &path.display().to_string())
         }
-        (None, None) => Err(ModuleError::failed("provider is ownca but all of the following are missing: ownca_path, ownca_content")),
+        (None, None) => Err(ModuleError::failed(
+            "provider is ownca but all of the following are missing: ownca_path, ownca_content",
+        )),
     }
 }
 
@@ -305,12 +406,20 @@ fn is_signed_by(args: &Args, certificate: &[u8], host: &mut Host) -> Result<bool
     authority(args, host, |host, authority| {
         host.with_private_file("certificate.pem", certificate, |host, file| {
             // Check only the signature: an expired certificate is still signed by the CA.
-            let words = ["verify", "-partial_chain", "-no_check_time", "-trusted", authority, &file.display().to_string()];
+            let words = [
+                "verify",
+                "-partial_chain",
+                "-no_check_time",
+                "-trusted",
+                authority,
+                &file.display().to_string(),
+            ];
             let output = host.query(&openssl(&words, None, None))?;
             let errors = output.errors();
             let mut troubles = errors.lines().filter(|line| line.contains(" lookup:")).peekable();
             // It also does not matter whether the signing certificate is marked as a CA.
-            let only_that = troubles.peek().is_some() && troubles.all(|line| line.ends_with("invalid CA certificate"));
+            let only_that = troubles.peek().is_some()
+                && troubles.all(|line| line.ends_with("invalid CA certificate"));
             Ok(output.success() || only_that)
         })
     })
@@ -318,13 +427,21 @@ fn is_signed_by(args: &Args, certificate: &[u8], host: &mut Host) -> Result<bool
 
 /// Returns the normalised text form of a certificate, without the serial number, the signature and,
 /// if `timeless`, the validity. Returns `None` if it cannot be parsed.
-fn text(certificate: Vec<u8>, timeless: bool, host: &mut Host) -> Result<Option<String>, ModuleError> {
-    let output = host.query(&openssl(&["x509", "-noout", "-text", "-nameopt", "RFC2253,utf8"], None, Some(certificate)))?;
+fn text(
+    certificate: Vec<u8>,
+    timeless: bool,
+    host: &mut Host,
+) -> Result<Option<String>, ModuleError> {
+    let output = host.query(&openssl(
+        &["x509", "-noout", "-text", "-nameopt", "RFC2253,utf8"],
+        None,
+        Some(certificate),
+    ))?;
     Ok(output.success().then(|| normalize(&in_order(&output.text()), timeless)))
 }
 
-/// Normalises the output of `openssl x509 -text` for comparing: drops the serial number, the signature and, if `timeless`, the validity,
-/// and sorts the extensions.
+/// Normalises the output of `openssl x509 -text` for comparing: drops the serial number, the
+/// signature and, if `timeless`, the validity, and sorts the extensions.
 fn normalize(text: &str, timeless: bool) -> String {
     let mut out: Vec<String> = Vec::new();
     // Index of the first extension. Each extension is a heading and its indented lines.
@@ -334,7 +451,11 @@ fn normalize(text: &str, timeless: bool) -> String {
         let word = line.trim_start();
         if word.starts_with("Serial Number:") {
             // A long serial number is printed on the next line.
-            if !line.contains("(0x") && lines.peek().is_some_and(|next| next.contains(':') && next.starts_with("            ")) {
+            if !line.contains("(0x")
+                && lines
+                    .peek()
+                    .is_some_and(|next| next.contains(':') && next.starts_with("            "))
+            {
                 lines.next();
             }
         } else if line.starts_with("    Signature Algorithm:") && !line.starts_with("        ") {
@@ -364,10 +485,21 @@ mod tests {
     #[test]
     fn what_is_compared() {
         let text = "Certificate:\n    Data:\n        Serial Number:\n            4a:bb\n        Signature Algorithm: x\n            Not Before: a\n        Subject: CN=a\n    Signature Algorithm: x\n    Signature Value:\n        aa\n";
-        assert_eq!(normalize(text, true), "Certificate:\n    Data:\n        Signature Algorithm: x\n        Subject: CN=a");
+        assert_eq!(
+            normalize(text, true),
+            "Certificate:\n    Data:\n        Signature Algorithm: x\n        Subject: CN=a"
+        );
         assert!(normalize(text, false).contains("Not Before"));
-        let with = |extensions: &str| normalize(&format!("        X509v3 extensions:\n{extensions}    Signature Algorithm: x\n"), true);
-        let (one, other) = ("            X509v3 Key Usage:\n                Signing\n", "            X509v3 Names:\n                a\n");
+        let with = |extensions: &str| {
+            normalize(
+                &format!("        X509v3 extensions:\n{extensions}    Signature Algorithm: x\n"),
+                true,
+            )
+        };
+        let (one, other) = (
+            "            X509v3 Key Usage:\n                Signing\n",
+            "            X509v3 Names:\n                a\n",
+        );
         assert_eq!(with(&format!("{one}{other}")), with(&format!("{other}{one}")));
         assert_ne!(with(one), with(&one.replace("Signing", "None")));
     }

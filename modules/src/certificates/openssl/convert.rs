@@ -43,16 +43,32 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(host.missing_program("openssl", "install the package `openssl`"));
     }
     match (&args.src_path, &args.src_content) {
-        (Some(_), Some(_)) => return Err(ModuleError::failed("parameters are mutually exclusive: src_path|src_content")),
-        (None, None) => return Err(ModuleError::failed("one of the following is required: src_path, src_content")),
+        (Some(_), Some(_)) => {
+            return Err(ModuleError::failed(
+                "parameters are mutually exclusive: src_path|src_content",
+            ));
+        }
+        (None, None) => {
+            return Err(ModuleError::failed(
+                "one of the following is required: src_path, src_content",
+            ));
+        }
         _ => {}
     }
     let path = host.resolve(&args.dest_path)?;
     let desired = with_mode(args.desired(), 0o600);
-    let source = Key { path: args.src_path.as_deref(), content: args.src_content.as_deref(), passphrase: args.src_passphrase.as_deref() };
+    let source = Key {
+        path: args.src_path.as_deref(),
+        content: args.src_content.as_deref(),
+        passphrase: args.src_passphrase.as_deref(),
+    };
     let fresh = match source.read(host) {
         // The plan has yet to create the source key, so the converted key is unknown too.
-        Err(ModuleError::Unknown(_)) if args.src_path.as_ref().is_some_and(|path| host.is_to_be_made(path)) => None,
+        Err(ModuleError::Unknown(_))
+            if args.src_path.as_ref().is_some_and(|path| host.is_to_be_made(path)) =>
+        {
+            None
+        }
         key => Some(convert_key(args, &key?, host)?),
     };
     let there = host.files().read(&path)?;
@@ -64,9 +80,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     settle(&path, desired, same, args.backup, Outcome::new(), host, make)
 }
 
-/// Converts a private key as the task asks. Returns the target form, the key as unencrypted PKCS #8, and the key in the target form.
-fn convert_key<'a>(args: &'a Args, key: &[u8], host: &mut Host) -> Result<(Form<'a>, Vec<u8>, Vec<u8>), ModuleError> {
-    let kind = Seen::of(key, args.src_passphrase.as_deref(), None, host)?.and_then(|seen| seen.kind);
+/// Converts a private key as the task asks. Returns the target form, the key as unencrypted PKCS
+/// #8, and the key in the target form.
+fn convert_key<'a>(
+    args: &'a Args,
+    key: &[u8],
+    host: &mut Host,
+) -> Result<(Form<'a>, Vec<u8>, Vec<u8>), ModuleError> {
+    let kind =
+        Seen::of(key, args.src_passphrase.as_deref(), None, host)?.and_then(|seen| seen.kind);
     let kind = kind.ok_or_else(|| ModuleError::failed("the private key cannot be read"))?;
     let format = match args.format {
         Format::Pkcs1 => forms::Format::Pkcs1,
@@ -81,7 +103,12 @@ fn convert_key<'a>(args: &'a Args, key: &[u8], host: &mut Host) -> Result<(Form<
 }
 
 /// Returns true if the existing file holds `key` in this form and with this passphrase.
-fn contains_key(there: &[u8], form: &Form<'_>, key: &[u8], host: &mut Host) -> Result<bool, ModuleError> {
+fn contains_key(
+    there: &[u8],
+    form: &Form<'_>,
+    key: &[u8],
+    host: &mut Host,
+) -> Result<bool, ModuleError> {
     let is_locked = String::from_utf8_lossy(there).contains("ENCRYPTED");
     if !form.fits(there) || is_locked != form.passphrase.is_some() {
         return Ok(false);
@@ -98,10 +125,19 @@ mod tests {
     #[test]
     fn forms_and_passphrases() {
         let mut bench = Bench::new();
-        bench.apply(&crate::certificates::openssl::key::MODULE, json!({"path": "/scratch/rsa", "size": 2048, "passphrase": "old"}));
-        bench.apply(&crate::certificates::openssl::key::MODULE, json!({"path": "/scratch/ed", "type": "Ed25519"}));
+        bench.apply(
+            &crate::certificates::openssl::key::MODULE,
+            json!({"path": "/scratch/rsa", "size": 2048, "passphrase": "old"}),
+        );
+        bench.apply(
+            &crate::certificates::openssl::key::MODULE,
+            json!({"path": "/scratch/ed", "type": "Ed25519"}),
+        );
         let rsa = |more: serde_json::Value| {
-            merged(json!({"src_path": "/scratch/rsa", "src_passphrase": "old", "dest_path": "/scratch/new", "format": "pkcs8"}), &more)
+            merged(
+                json!({"src_path": "/scratch/rsa", "src_passphrase": "old", "dest_path": "/scratch/new", "format": "pkcs8"}),
+                &more,
+            )
         };
         for (more, head) in [
             (json!({}), "-----BEGIN PRIVATE"),
@@ -114,12 +150,21 @@ mod tests {
             assert!(bench.read("new").unwrap().starts_with(head), "{more}");
         }
         assert!(bench.failure(&MODULE, rsa(json!({"format": "raw"}))).contains("no raw form"));
-        assert!(bench.failure(&MODULE, rsa(json!({"src_passphrase": "wrong"}))).contains("passphrase"));
-        bench.law(&MODULE, json!({"src_path": "/scratch/ed", "dest_path": "/scratch/raw", "format": "raw"}));
+        assert!(
+            bench.failure(&MODULE, rsa(json!({"src_passphrase": "wrong"}))).contains("passphrase")
+        );
+        bench.law(
+            &MODULE,
+            json!({"src_path": "/scratch/ed", "dest_path": "/scratch/raw", "format": "raw"}),
+        );
         assert_eq!(std::fs::read(bench.path("raw")).unwrap().len(), 32);
-        bench.law(&MODULE, json!({"src_path": "/scratch/raw", "dest_path": "/scratch/back", "format": "pkcs8"}));
+        bench.law(
+            &MODULE,
+            json!({"src_path": "/scratch/raw", "dest_path": "/scratch/back", "format": "pkcs8"}),
+        );
         assert_eq!(bench.read("back"), bench.read("ed"));
-        let pkcs1 = json!({"src_path": "/scratch/ed", "dest_path": "/scratch/x", "format": "pkcs1"});
+        let pkcs1 =
+            json!({"src_path": "/scratch/ed", "dest_path": "/scratch/x", "format": "pkcs1"});
         assert!(bench.failure(&MODULE, pkcs1).contains("pkcs1"));
     }
 }

@@ -120,7 +120,13 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = host.resolve(&args.path)?;
     if args.state == State::Absent {
-        return gone(&path, described(args)?, args.return_content.then_some("csr"), args.backup, host);
+        return gone(
+            &path,
+            described(args)?,
+            args.return_content.then_some("csr"),
+            args.backup,
+            host,
+        );
     }
     let shown = path.display().to_string();
     let outcome = described(args)?.with("filename", shown);
@@ -133,15 +139,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         _ => false,
     };
     let make = |_: &mut Host| Ok(fresh.unwrap_or_default());
-    let outcome = settle(&path, args.desired(), same && !args.force, args.backup, outcome, host, make)?;
+    let outcome =
+        settle(&path, args.desired(), same && !args.force, args.backup, outcome, host, make)?;
     Ok(if args.return_content { outcome.with("csr", returned(&path, host)?) } else { outcome })
 }
 
-/// Returns an outcome with the return values that follow from the arguments alone: subject, alternative names, key usages and constraints.
+/// Returns an outcome with the return values that follow from the arguments alone: subject,
+/// alternative names, key usages and constraints.
 pub(super) fn described(args: &Args) -> Result<Outcome, ModuleError> {
     let subject = subject(args)?;
     let names = alternative_names(args, &subject);
-    let subject = subject.into_iter().map(|(part, text)| Value::list([Value::from(part), Value::from(text)]));
+    let subject =
+        subject.into_iter().map(|(part, text)| Value::list([Value::from(part), Value::from(text)]));
     Ok(Outcome::new()
         .with("privatekey", args.privatekey_path.as_ref().map(|path| path.display().to_string()))
         .with("subject", Value::list(subject))
@@ -149,8 +158,14 @@ pub(super) fn described(args: &Args) -> Result<Outcome, ModuleError> {
         .with("basicConstraints", args.basic_constraints.clone())
         .with("keyUsage", args.key_usage.clone())
         .with("extendedKeyUsage", args.extended_key_usage.clone())
-        .with("name_constraints_permitted", args.name_constraints_permitted.clone().unwrap_or_default())
-        .with("name_constraints_excluded", args.name_constraints_excluded.clone().unwrap_or_default())
+        .with(
+            "name_constraints_permitted",
+            args.name_constraints_permitted.clone().unwrap_or_default(),
+        )
+        .with(
+            "name_constraints_excluded",
+            args.name_constraints_excluded.clone().unwrap_or_default(),
+        )
         // Ansible documents one spelling and returns the other.
         .with("ocsp_must_staple", args.ocsp_must_staple)
         .with("ocspMustStaple", args.ocsp_must_staple))
@@ -158,7 +173,10 @@ pub(super) fn described(args: &Args) -> Result<Outcome, ModuleError> {
 
 /// Returns the subject alternative names: those in the task, or else the common name.
 fn alternative_names(args: &Args, subject: &[(String, String)]) -> Vec<String> {
-    let common = subject.iter().find(|(part, _)| matches!(part.as_str(), "CN" | "commonName")).map(|(_, text)| text);
+    let common = subject
+        .iter()
+        .find(|(part, _)| matches!(part.as_str(), "CN" | "commonName"))
+        .map(|(_, text)| text);
     match (&args.subject_alt_name, common) {
         (Some(names), _) => names.clone(),
         (None, Some(common)) if args.use_common_name_for_san => vec![format!("DNS:{common}")],
@@ -166,8 +184,8 @@ fn alternative_names(args: &Args, subject: &[(String, String)]) -> Vec<String> {
     }
 }
 
-/// Generates the CSR with openssl without writing it, and returns it as PEM. Returns `None` in a plan that has yet to create the private
-/// key.
+/// Generates the CSR with openssl without writing it, and returns it as PEM. Returns `None` in a
+/// plan that has yet to create the private key.
 pub(super) fn fresh(args: &Args, host: &mut Host) -> Result<Option<Vec<u8>>, ModuleError> {
     let subject = subject(args)?;
     let config = request(args, &subject, &alternative_names(args, &subject))?;
@@ -195,32 +213,51 @@ pub(super) fn fresh(args: &Args, host: &mut Host) -> Result<Option<Vec<u8>>, Mod
     });
     match fresh {
         // The plan has yet to create the key, so the CSR is unknown too.
-        Err(ModuleError::Unknown(_)) if args.privatekey_path.as_ref().is_some_and(|p| host.is_to_be_made(p)) => Ok(None),
+        Err(ModuleError::Unknown(_))
+            if args.privatekey_path.as_ref().is_some_and(|p| host.is_to_be_made(p)) =>
+        {
+            Ok(None)
+        }
         other => other.map(Some),
     }
 }
 
-/// Returns the digest option for openssl, or `None` for `-none`, since EdDSA keys sign without a digest.
+/// Returns the digest option for openssl, or `None` for `-none`, since EdDSA keys sign without a
+/// digest.
 fn digest_option(digest: &str) -> Option<&str> {
     (digest != "-none").then_some(digest)
 }
 
 /// Returns true if the existing CSR has the same content as the new one and its signature verifies.
-pub(super) fn says_the_same(args: &Args, there: &[u8], fresh: &[u8], host: &mut Host) -> Result<bool, ModuleError> {
+pub(super) fn says_the_same(
+    args: &Args,
+    there: &[u8],
+    fresh: &[u8],
+    host: &mut Host,
+) -> Result<bool, ModuleError> {
     let Ok(is) = describe(there) else { return Ok(false) };
     let wanted = describe(fresh)?;
     Ok(normalize(args, is) == normalize(args, wanted) && text(there.to_vec(), host)?.is_some())
 }
 
 /// Extensions that a description fully represents in fields of their own.
-const PARSED_EXTENSIONS: [&str; 8] =
-    ["1.3.6.1.5.5.7.1.24", "2.5.29.14", "2.5.29.15", "2.5.29.17", "2.5.29.19", "2.5.29.30", "2.5.29.35", "2.5.29.37"];
+const PARSED_EXTENSIONS: [&str; 8] = [
+    "1.3.6.1.5.5.7.1.24",
+    "2.5.29.14",
+    "2.5.29.15",
+    "2.5.29.17",
+    "2.5.29.19",
+    "2.5.29.30",
+    "2.5.29.35",
+    "2.5.29.37",
+];
 
-/// Normalises a CSR's description for comparing: the order of names, purposes and extensions is ignored, as is that of the subject unless
-/// the task gives `subject_ordered`.
+/// Normalises a CSR's description for comparing: the order of names, purposes and extensions is
+/// ignored, as is that of the subject unless the task gives `subject_ordered`.
 fn normalize(args: &Args, said: Description) -> Vec<(&'static str, Value)> {
     let sorted = |value: &Value| {
-        let all: BTreeSet<String> = value.as_list().unwrap_or_default().iter().map(ToString::to_string).collect();
+        let all: BTreeSet<String> =
+            value.as_list().unwrap_or_default().iter().map(ToString::to_string).collect();
         Value::from(all.into_iter().collect::<Vec<_>>())
     };
     let counts = |(name, value): (&'static str, Value)| {
@@ -228,12 +265,11 @@ fn normalize(args: &Args, said: Description) -> Vec<(&'static str, Value)> {
             "signature_valid" | "subject" => return None,
             "subject_ordered" if args.subject_ordered.is_some() => value,
             "extensions_by_oid" => {
-                let others = value
-                    .as_map()
-                    .into_iter()
-                    .flatten()
-                    .filter(|(oid, _)| !oid.as_str().is_some_and(|oid| PARSED_EXTENSIONS.contains(&oid)));
-                let others: BTreeMap<String, Value> = others.map(|(oid, value)| (oid.to_string(), value.clone())).collect();
+                let others = value.as_map().into_iter().flatten().filter(|(oid, _)| {
+                    !oid.as_str().is_some_and(|oid| PARSED_EXTENSIONS.contains(&oid))
+                });
+                let others: BTreeMap<String, Value> =
+                    others.map(|(oid, value)| (oid.to_string(), value.clone())).collect();
                 Value::map(others)
             }
             _ if value.as_list().is_some() => sorted(&value),
@@ -244,9 +280,11 @@ fn normalize(args: &Args, said: Description) -> Vec<(&'static str, Value)> {
     said.into_iter().filter_map(counts).collect()
 }
 
-/// Returns the output of `openssl req -text` for a CSR; `None` if it cannot be parsed or its signature does not verify.
+/// Returns the output of `openssl req -text` for a CSR; `None` if it cannot be parsed or its
+/// signature does not verify.
 pub(super) fn text(request: Vec<u8>, host: &mut Host) -> Result<Option<String>, ModuleError> {
-    let output = host.query(&openssl(&["req", "-noout", "-text", "-verify"], None, Some(request)))?;
+    let output =
+        host.query(&openssl(&["req", "-noout", "-text", "-verify"], None, Some(request)))?;
     Ok(output.success().then(|| output.text()))
 }
 
@@ -261,17 +299,36 @@ fn subject(args: &Args) -> Result<Vec<(String, String)>, ModuleError> {
         ("CN", &args.common_name),
         ("emailAddress", &args.email_address),
     ];
-    if args.subject_ordered.is_some() && (args.subject.is_some() || single.iter().any(|(_, given)| given.is_some())) {
+    if args.subject_ordered.is_some()
+        && (args.subject.is_some() || single.iter().any(|(_, given)| given.is_some()))
+    {
         let hint = "`subject_ordered` names all parts: neither `subject` nor arguments such as `common_name` go with it";
-        return Err(Failure::new("parameters are mutually exclusive: subject_ordered and other parts of the subject").hint(hint).into());
+        return Err(Failure::new(
+            "parameters are mutually exclusive: subject_ordered and other parts of the subject",
+        )
+        .hint(hint)
+        .into());
     }
-    let mut out: Vec<(String, String)> = single.into_iter().filter_map(|(name, given)| Some((name.to_string(), given.clone()?))).collect();
+    let mut out: Vec<(String, String)> = single
+        .into_iter()
+        .filter_map(|(name, given)| Some((name.to_string(), given.clone()?)))
+        .collect();
     out.extend(parts_of(args.subject.iter().chain(args.subject_ordered.iter().flatten())));
     Ok(out)
 }
 
-/// Flattens dictionaries of distinguished name attributes, whose values are strings or lists, into pairs of attribute and value.
+/// Flattens dictionaries of distinguished name attributes, whose values are strings or lists, into
+/// pairs of attribute and value.
 pub(super) fn parts_of<'a>(all: impl Iterator<Item = &'a Map>) -> Vec<(String, String)> {
-    let texts = |value: &Value| value.as_list().unwrap_or(std::slice::from_ref(value)).iter().map(ToString::to_string).collect::<Vec<_>>();
-    all.flatten().flat_map(|(name, value)| texts(value).into_iter().map(|text| (name.to_string(), text))).collect()
+    let texts = |value: &Value| {
+        value
+            .as_list()
+            .unwrap_or(std::slice::from_ref(value))
+            .iter()
+            .map(ToString::to_string)
+            .collect::<Vec<_>>()
+    };
+    all.flatten()
+        .flat_map(|(name, value)| texts(value).into_iter().map(|text| (name.to_string(), text)))
+        .collect()
 }

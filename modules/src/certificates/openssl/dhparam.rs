@@ -41,22 +41,41 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let path = host.resolve(&args.path)?;
     if args.state == State::Absent {
-        return gone(&path, Outcome::new().with("size", args.size), args.return_content.then_some("dhparams"), args.backup, host);
+        return gone(
+            &path,
+            Outcome::new().with("size", args.size),
+            args.return_content.then_some("dhparams"),
+            args.backup,
+            host,
+        );
     }
-    let outcome = Outcome::new().with("filename", path.display().to_string()).with("size", args.size);
+    let outcome =
+        Outcome::new().with("filename", path.display().to_string()).with("size", args.size);
     let fits = host.is_to_be_made(&path) || has_requested_size(args, &path, host)?;
     let size = args.size.to_string();
     let make = |host: &mut Host| {
-        Ok(host.perform(&openssl(&["dhparam", &size], None, None))?.unwrap_or_default().require("openssl cannot make them")?.stdout)
+        Ok(host
+            .perform(&openssl(&["dhparam", &size], None, None))?
+            .unwrap_or_default()
+            .require("openssl cannot make them")?
+            .stdout)
     };
-    let outcome = settle(&path, args.desired(), fits && !args.force, args.backup, outcome, host, make)?;
+    let outcome =
+        settle(&path, args.desired(), fits && !args.force, args.backup, outcome, host, make)?;
     Ok(if args.return_content { outcome.with("dhparams", returned(&path, host)?) } else { outcome })
 }
 
 /// Returns true if the file holds parameters of the requested size.
-fn has_requested_size(args: &Args, path: &std::path::Path, host: &mut Host) -> Result<bool, ModuleError> {
+fn has_requested_size(
+    args: &Args,
+    path: &std::path::Path,
+    host: &mut Host,
+) -> Result<bool, ModuleError> {
     let Some(content) = host.files().read(path)? else { return Ok(false) };
     let output = host.query(&openssl(&["dhparam", "-noout", "-text"], None, Some(content)))?;
-    let bits = output.text().split_once('(').and_then(|(_, rest)| rest.split_whitespace().next()?.parse::<i64>().ok());
+    let bits = output
+        .text()
+        .split_once('(')
+        .and_then(|(_, rest)| rest.split_whitespace().next()?.parse::<i64>().ok());
     Ok(output.success() && bits == Some(args.size))
 }

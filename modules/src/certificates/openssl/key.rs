@@ -78,7 +78,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let path = host.resolve(&args.path)?;
     if args.state == State::Absent {
-        return gone(&path, told(args), args.return_content.then_some("privatekey"), args.backup, host);
+        return gone(
+            &path,
+            told(args),
+            args.return_content.then_some("privatekey"),
+            args.backup,
+            host,
+        );
     }
     check(args)?;
     let desired = with_mode(args.desired(), 0o600);
@@ -91,11 +97,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let step = step(args, there.as_deref(), host)?;
     let (stays, old) = (matches!(step, Step::Stay), there.unwrap_or_default());
     let outcome = told(args).with("filename", shown);
-    let mut outcome = settle(&path, desired, stays, args.backup, outcome, host, |host| step.key(args, &old, host))?;
+    let mut outcome = settle(&path, desired, stays, args.backup, outcome, host, |host| {
+        step.key(args, &old, host)
+    })?;
     if args.return_content {
         let planned = host.is_to_be_made(&path);
-        let raw = if planned { None } else { host.files().read(&path)?.filter(|key| !key.starts_with(b"-----")) };
-        let key = raw.map_or_else(|| returned(&path, host), |key| Ok(STANDARD.encode(key).into()))?;
+        let raw = if planned {
+            None
+        } else {
+            host.files().read(&path)?.filter(|key| !key.starts_with(b"-----"))
+        };
+        let key =
+            raw.map_or_else(|| returned(&path, host), |key| Ok(STANDARD.encode(key).into()))?;
         outcome = outcome.with("privatekey", key.into_secret());
     }
     if host.is_to_be_made(&path) {
@@ -136,8 +149,14 @@ pub(super) enum Step {
 }
 
 impl Step {
-    /// Carries out the step and returns the resulting private key: `old` unchanged, `old` converted, or a new one.
-    pub(super) fn key(&self, args: &Args, old: &[u8], host: &mut Host) -> Result<Vec<u8>, ModuleError> {
+    /// Carries out the step and returns the resulting private key: `old` unchanged, `old`
+    /// converted, or a new one.
+    pub(super) fn key(
+        &self,
+        args: &Args,
+        old: &[u8],
+        host: &mut Host,
+    ) -> Result<Vec<u8>, ModuleError> {
         let key = match self {
             Step::Stay => return Ok(old.to_vec()),
             Step::Convert => plain(args.kind, old, args.passphrase.as_deref(), host)?,
@@ -149,7 +168,11 @@ impl Step {
 
 /// Decides whether the existing key `there` is kept, converted or regenerated. Fails if it is
 /// unreadable or does not match and `regenerate` forbids replacing it.
-pub(super) fn step(args: &Args, there: Option<&[u8]>, host: &mut Host) -> Result<Step, ModuleError> {
+pub(super) fn step(
+    args: &Args,
+    there: Option<&[u8]>,
+    host: &mut Host,
+) -> Result<Step, ModuleError> {
     let Some(content) = there else { return Ok(Step::Make) };
     if args.force || args.regenerate == Regenerate::Always {
         return Ok(Step::Make);
@@ -161,7 +184,9 @@ pub(super) fn step(args: &Args, there: Option<&[u8]>, host: &mut Host) -> Result
         let message = "Unable to read the key. The key is protected with a another passphrase / no passphrase or broken. Will not proceed.";
         return match args.regenerate {
             Regenerate::Full => Ok(Step::Make),
-            _ => Err(Failure::new(message).hint("`regenerate: full_idempotence` makes it anew").into()),
+            _ => Err(Failure::new(message)
+                .hint("`regenerate: full_idempotence` makes it anew")
+                .into()),
         };
     };
     let wrong = if args.regenerate == Regenerate::Never {
@@ -176,7 +201,9 @@ pub(super) fn step(args: &Args, there: Option<&[u8]>, host: &mut Host) -> Result
     if let Some(wrong) = wrong {
         return match args.regenerate {
             Regenerate::Fail => {
-                let failure = Failure::new(format!("Key has wrong type and/or size. Will not proceed. Its {wrong} is another one."));
+                let failure = Failure::new(format!(
+                    "Key has wrong type and/or size. Will not proceed. Its {wrong} is another one."
+                ));
                 Err(failure.hint("`regenerate: partial_idempotence` makes it anew").into())
             }
             _ => Ok(Step::Make),
@@ -205,10 +232,27 @@ fn openssl_curve(name: &str) -> &str {
 fn generate_key(args: &Args, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
     let size = args.size.to_string();
     let command = match args.kind {
-        Kind::Rsa => openssl(&["genpkey", "-algorithm", "RSA", "-pkeyopt", &format!("rsa_keygen_bits:{size}")], None, None),
+        Kind::Rsa => openssl(
+            &["genpkey", "-algorithm", "RSA", "-pkeyopt", &format!("rsa_keygen_bits:{size}")],
+            None,
+            None,
+        ),
         Kind::Ecc => {
-            let curve = format!("ec_paramgen_curve:{}", openssl_curve(args.curve.map_or("", Curve::word)));
-            openssl(&["genpkey", "-algorithm", "EC", "-pkeyopt", &curve, "-pkeyopt", "ec_param_enc:named_curve"], None, None)
+            let curve =
+                format!("ec_paramgen_curve:{}", openssl_curve(args.curve.map_or("", Curve::word)));
+            openssl(
+                &[
+                    "genpkey",
+                    "-algorithm",
+                    "EC",
+                    "-pkeyopt",
+                    &curve,
+                    "-pkeyopt",
+                    "ec_param_enc:named_curve",
+                ],
+                None,
+                None,
+            )
         }
         Kind::Dsa => openssl(&["dsaparam", "-genkey", "-noout", &size], None, None),
         other => openssl(&["genpkey", "-algorithm", &other.word().to_uppercase()], None, None),
@@ -217,8 +261,16 @@ fn generate_key(args: &Args, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
 }
 
 /// Returns the fingerprints of the public key, by hash algorithm.
-pub(super) fn fingerprints(args: &Args, key: Vec<u8>, host: &mut Host) -> Result<Value, ModuleError> {
+pub(super) fn fingerprints(
+    args: &Args,
+    key: Vec<u8>,
+    host: &mut Host,
+) -> Result<Value, ModuleError> {
     let words = ["pkey", "-pubout", "-outform", "DER", "-passin", "env:ENGINE_PASSPHRASE"];
-    let output = host.query(&openssl(&words, Some(args.passphrase.as_deref().unwrap_or_default()), Some(from_raw(args.kind, &key))))?;
+    let output = host.query(&openssl(
+        &words,
+        Some(args.passphrase.as_deref().unwrap_or_default()),
+        Some(from_raw(args.kind, &key)),
+    ))?;
     Ok(if output.success() { keys::fingerprints(&output.stdout) } else { Value::Null })
 }

@@ -94,7 +94,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let path = host.resolve(&args.path)?;
     if args.state == State::Absent {
-        return gone(&path, Outcome::new(), args.return_content.then_some("pkcs12"), args.backup, host);
+        return gone(
+            &path,
+            Outcome::new(),
+            args.return_content.then_some("pkcs12"),
+            args.backup,
+            host,
+        );
     }
     let wanted = match wanted_contents(args, host) {
         // The plan has yet to create an input file, so the output is unknown too.
@@ -103,8 +109,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let there = host.files().read(&path)?;
     let same = match (&there, &wanted) {
-        (Some(there), Some(wanted)) if args.action == Action::Parse => *there == wanted.text().into_bytes(),
-        (Some(there), Some(wanted)) => unpack(there, args.passphrase.as_deref(), host)?.is_some_and(|own| own.is_same(wanted)),
+        (Some(there), Some(wanted)) if args.action == Action::Parse => {
+            *there == wanted.text().into_bytes()
+        }
+        (Some(there), Some(wanted)) => {
+            unpack(there, args.passphrase.as_deref(), host)?.is_some_and(|own| own.is_same(wanted))
+        }
         _ => host.is_to_be_made(&path),
     };
     let desired = with_mode(args.desired(), 0o400);
@@ -113,67 +123,108 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         outcome = outcome.with("privatekey_path", key.display().to_string());
     }
     let wanted = wanted.unwrap_or_default();
-    let make = |host: &mut Host| if args.action == Action::Parse { Ok(wanted.text().into_bytes()) } else { pack(args, &wanted, host) };
+    let make = |host: &mut Host| {
+        if args.action == Action::Parse {
+            Ok(wanted.text().into_bytes())
+        } else {
+            pack(args, &wanted, host)
+        }
+    };
     outcome = settle(&path, desired, same && !args.force, args.backup, outcome, host, make)?;
     if let Some(stat) = host.files().stat_followed(&path)? {
         outcome = outcome.with("mode", format!("{:04o}", stat.mode));
     }
     Ok(match args.return_content {
         true if host.is_to_be_made(&path) => outcome.with_unknown("pkcs12"),
-        true => outcome.with("pkcs12", Value::from(STANDARD.encode(host.files().read(&path)?.unwrap_or_default())).into_secret()),
+        true => outcome.with(
+            "pkcs12",
+            Value::from(STANDARD.encode(host.files().read(&path)?.unwrap_or_default()))
+                .into_secret(),
+        ),
         false => outcome,
     })
 }
 
 /// Returns the paths of the task's input files.
 fn sources(args: &Args) -> impl Iterator<Item = &PathBuf> {
-    [&args.src, &args.privatekey_path, &args.certificate_path].into_iter().flatten().chain(args.other_certificates.iter().flatten())
+    [&args.src, &args.privatekey_path, &args.certificate_path]
+        .into_iter()
+        .flatten()
+        .chain(args.other_certificates.iter().flatten())
 }
 
-/// Collects the name, key and certificates that the output file is to hold: from `src` for `action: parse`, otherwise from the arguments.
+/// Collects the name, key and certificates that the output file is to hold: from `src` for
+/// `action: parse`, otherwise from the arguments.
 fn wanted_contents(args: &Args, host: &mut Host) -> Result<Packed, ModuleError> {
     if args.action == Action::Parse {
-        let source = args.src.as_ref().ok_or_else(|| ModuleError::failed("action is parse but all of the following are missing: src"))?;
+        let source = args.src.as_ref().ok_or_else(|| {
+            ModuleError::failed("action is parse but all of the following are missing: src")
+        })?;
         let packed = unpack(&content(source, "file", host)?, args.passphrase.as_deref(), host)?;
-        let mut packed = packed.ok_or_else(|| Failure::new("Invalid password or PKCS12 data").hint("`passphrase` has to be the file's"))?;
+        let mut packed = packed.ok_or_else(|| {
+            Failure::new("Invalid password or PKCS12 data")
+                .hint("`passphrase` has to be the file's")
+        })?;
         if let Some(key) = packed.key.take() {
             // Use the same format as `openssl_privatekey`.
-            let kind = Seen::of(key.as_bytes(), None, None, host)?.and_then(|seen| seen.kind).unwrap_or(Kind::Ecc);
+            let kind = Seen::of(key.as_bytes(), None, None, host)?
+                .and_then(|seen| seen.kind)
+                .unwrap_or(Kind::Ecc);
             let written = Form::new(kind, Format::Auto, None).write(key.into_bytes(), host)?;
             packed.key = Some(String::from_utf8_lossy(&written).into_owned());
         }
         return Ok(packed);
     }
     let exclusive = [
-        (args.privatekey_path.is_some() && args.privatekey_content.is_some(), "privatekey_path|privatekey_content"),
-        (args.certificate_path.is_some() && args.certificate_content.is_some(), "certificate_path|certificate_content"),
-        (args.other_certificates.is_some() && args.other_certificates_content.is_some(), "other_certificates|other_certificates_content"),
+        (
+            args.privatekey_path.is_some() && args.privatekey_content.is_some(),
+            "privatekey_path|privatekey_content",
+        ),
+        (
+            args.certificate_path.is_some() && args.certificate_content.is_some(),
+            "certificate_path|certificate_content",
+        ),
+        (
+            args.other_certificates.is_some() && args.other_certificates_content.is_some(),
+            "other_certificates|other_certificates_content",
+        ),
     ];
     if let Some((_, names)) = exclusive.iter().find(|(both, _)| *both) {
         return Err(ModuleError::failed(format!("parameters are mutually exclusive: {names}")));
     }
-    let name = args.friendly_name.as_ref().ok_or_else(|| ModuleError::failed("Friendly_name is required"))?;
+    let name = args
+        .friendly_name
+        .as_ref()
+        .ok_or_else(|| ModuleError::failed("Friendly_name is required"))?;
     let key = match args.privatekey_path.is_some() || args.privatekey_content.is_some() {
         true => Some(key(args, host)?),
         false => None,
     };
     let certificate = match (&args.certificate_path, &args.certificate_content) {
-        (Some(path), _) => certificates(&content(path, "certificate", host)?, false)?.into_iter().next(),
+        (Some(path), _) => {
+            certificates(&content(path, "certificate", host)?, false)?.into_iter().next()
+        }
         (None, Some(text)) => certificates(text.as_bytes(), false)?.into_iter().next(),
         (None, None) => None,
     };
     let mut others = Vec::new();
     for path in args.other_certificates.iter().flatten() {
-        others.extend(certificates(&content(path, "certificate", host)?, args.other_certificates_parse_all)?);
+        others.extend(certificates(
+            &content(path, "certificate", host)?,
+            args.other_certificates_parse_all,
+        )?);
     }
     for text in args.other_certificates_content.iter().flatten() {
         others.extend(certificates(text.as_bytes(), args.other_certificates_parse_all)?);
     }
     if key.is_none() && certificate.is_none() && others.is_empty() {
-        return Err(ModuleError::failed("there is nothing to pack: give a private key, its certificate or other ones"));
+        return Err(ModuleError::failed(
+            "there is nothing to pack: give a private key, its certificate or other ones",
+        ));
     }
     // Without a key or certificate there is nothing to name.
-    let name = (key.is_some() || certificate.is_some()).then(|| name.encode_utf16().map(|unit| char::from(unit as u8)).collect());
+    let name = (key.is_some() || certificate.is_some())
+        .then(|| name.encode_utf16().map(|unit| char::from(unit as u8)).collect());
     Ok(Packed { name, key, certificate, others })
 }
 
@@ -191,22 +242,30 @@ fn key(args: &Args, host: &mut Host) -> Result<String, ModuleError> {
 
 /// Returns the first certificate in PEM text, or every certificate if `all` is set.
 fn certificates(text: &[u8], all: bool) -> Result<Vec<String>, ModuleError> {
-    let is_certificate =
-        |part: &String| ["CERTIFICATE", "X509 CERTIFICATE"].iter().any(|l| part.starts_with(&format!("-----BEGIN {l}-----")));
+    let is_certificate = |part: &String| {
+        ["CERTIFICATE", "X509 CERTIFICATE"]
+            .iter()
+            .any(|l| part.starts_with(&format!("-----BEGIN {l}-----")))
+    };
     let parts = serials::parts(&String::from_utf8_lossy(text)).into_iter().filter(is_certificate);
     if all {
         return Ok(parts.map(|part| part.replace(" X509 CERTIFICATE", " CERTIFICATE")).collect());
     }
-    let first = parts.take(1).map(|part| part.replace(" X509 CERTIFICATE", " CERTIFICATE")).collect::<Vec<_>>();
+    let first = parts
+        .take(1)
+        .map(|part| part.replace(" X509 CERTIFICATE", " CERTIFICATE"))
+        .collect::<Vec<_>>();
     describe(first.first().map(String::as_bytes).unwrap_or_default())?;
     Ok(first)
 }
 
 impl Packed {
-    /// Returns true if both have the same name, key and certificates, whatever the order of the other certificates.
+    /// Returns true if both have the same name, key and certificates, whatever the order of the
+    /// other certificates.
     fn is_same(&self, other: &Packed) -> bool {
         let all = |packed: &Packed| packed.others.iter().cloned().collect::<BTreeSet<_>>();
-        (&self.name, &self.key, &self.certificate) == (&other.name, &other.key, &other.certificate) && all(self) == all(other)
+        (&self.name, &self.key, &self.certificate) == (&other.name, &other.key, &other.certificate)
+            && all(self) == all(other)
     }
 
     /// Returns the key and all certificates as concatenated PEM.
@@ -224,11 +283,17 @@ fn pack(args: &Args, wanted: &Packed, host: &mut Host) -> Result<Vec<u8>, Module
     let iterations = args.iter_size.unwrap_or(50_000).to_string();
     words.extend(match (passphrase, args.encryption_level) {
         (None, _) => ["-keypbe", "NONE", "-certpbe", "NONE", "-macalg", "sha256"],
-        (_, Level::Auto) => ["-keypbe", "AES-256-CBC", "-certpbe", "AES-256-CBC", "-macalg", "sha256"],
-        (_, Level::Compatibility2022) => ["-keypbe", "PBE-SHA1-3DES", "-certpbe", "PBE-SHA1-3DES", "-macalg", "sha1"],
+        (_, Level::Auto) => {
+            ["-keypbe", "AES-256-CBC", "-certpbe", "AES-256-CBC", "-macalg", "sha256"]
+        }
+        (_, Level::Compatibility2022) => {
+            ["-keypbe", "PBE-SHA1-3DES", "-certpbe", "PBE-SHA1-3DES", "-macalg", "sha1"]
+        }
     });
-    let knows_iterations = !host.query(&openssl(&["version"], None, None))?.text().starts_with("OpenSSL 1.");
-    if args.encryption_level == Level::Compatibility2022 && passphrase.is_some() && knows_iterations {
+    let knows_iterations =
+        !host.query(&openssl(&["version"], None, None))?.text().starts_with("OpenSSL 1.");
+    if args.encryption_level == Level::Compatibility2022 && passphrase.is_some() && knows_iterations
+    {
         words.extend(["-iter", &iterations]);
     }
     // `-name` applies only to a key and its certificate. Other certificates are named with
@@ -239,16 +304,32 @@ fn pack(args: &Args, wanted: &Packed, host: &mut Host) -> Result<Vec<u8>, Module
         (None, Some(_)) => vec!["-nokeys", "-caname", name],
         (None, None) => vec!["-nokeys"],
     });
-    let output = host.query(&openssl(&words, Some(passphrase.unwrap_or_default()), Some(wanted.text().into_bytes())))?;
+    let output = host.query(&openssl(
+        &words,
+        Some(passphrase.unwrap_or_default()),
+        Some(wanted.text().into_bytes()),
+    ))?;
     Ok(output.require("openssl cannot pack the private key and the certificates")?.stdout)
 }
 
 /// Extracts an archive. Returns `None` if the passphrase does not open it.
-fn unpack(file: &[u8], passphrase: Option<&str>, host: &mut Host) -> Result<Option<Packed>, ModuleError> {
+fn unpack(
+    file: &[u8],
+    passphrase: Option<&str>,
+    host: &mut Host,
+) -> Result<Option<Packed>, ModuleError> {
     // Archives from old software use ciphers that openssl enables only with `-legacy`.
     for more in [&[][..], &["-legacy"]] {
-        let words: Vec<&str> = ["pkcs12", "-nodes", "-passin", "env:ENGINE_PASSPHRASE"].iter().chain(more).copied().collect();
-        let output = host.query(&openssl(&words, Some(passphrase.unwrap_or_default()), Some(file.to_vec())))?;
+        let words: Vec<&str> = ["pkcs12", "-nodes", "-passin", "env:ENGINE_PASSPHRASE"]
+            .iter()
+            .chain(more)
+            .copied()
+            .collect();
+        let output = host.query(&openssl(
+            &words,
+            Some(passphrase.unwrap_or_default()),
+            Some(file.to_vec()),
+        ))?;
         if output.success() {
             // The output need not be UTF-8, so decode it as Latin-1.
             let text: String = output.stdout.iter().map(|byte| char::from(*byte)).collect();
@@ -269,7 +350,10 @@ impl Packed {
             rest = after;
             let label = body.split("-----").next().unwrap_or_default();
             let part = format!("-----BEGIN {body}-----END {label}-----\n");
-            let name = attributes.lines().find_map(|line| line.trim_start().strip_prefix("friendlyName: ")).map(str::to_string);
+            let name = attributes
+                .lines()
+                .find_map(|line| line.trim_start().strip_prefix("friendlyName: "))
+                .map(str::to_string);
             if label == "CERTIFICATE" {
                 certificates.push((part, name, attributes.contains("localKeyID:")));
             } else {
@@ -278,7 +362,9 @@ impl Packed {
         }
         // The key's certificate has a `localKeyID`. Without a key, use the certificate that has a
         // friendly name.
-        let is_own = |(_, name, is_numbered): &(String, Option<String>, bool)| *is_numbered || packed.key.is_none() && name.is_some();
+        let is_own = |(_, name, is_numbered): &(String, Option<String>, bool)| {
+            *is_numbered || packed.key.is_none() && name.is_some()
+        };
         if let Some(at) = certificates.iter().position(is_own) {
             let (certificate, name, _) = certificates.remove(at);
             packed.certificate = Some(certificate);
@@ -305,8 +391,7 @@ mod tests {
                 "privatekey_path": format!("/scratch/{name}.key"), "privatekey_passphrase": "word"});
             bench.apply(&crate::certificates::openssl::certificate::MODULE, certificate);
         }
-        let base =
-            json!({"path": "/scratch/own.p12", "friendly_name": "mü", "certificate_path": "/scratch/own.crt", "passphrase": "secret"});
+        let base = json!({"path": "/scratch/own.p12", "friendly_name": "mü", "certificate_path": "/scratch/own.crt", "passphrase": "secret"});
         let key = json!({"privatekey_path": "/scratch/own.key", "privatekey_passphrase": "word"});
         let file = |more: serde_json::Value| merged(merged(base.clone(), &key), &more);
         for more in [
@@ -322,16 +407,40 @@ mod tests {
         assert!(bench.tree().iter().any(|line| line.starts_with("own.p12 400 ")));
         let parse = json!({"path": "/scratch/all.pem", "action": "parse", "src": "/scratch/own.p12", "passphrase": "secret"});
         let changes = bench.law(&MODULE, parse.clone()).1;
-        assert!(changes.len() == 1 && !format!("{changes:?}").contains("PRIVATE KEY"), "a key is shown nowhere");
+        assert!(
+            changes.len() == 1 && !format!("{changes:?}").contains("PRIVATE KEY"),
+            "a key is shown nowhere"
+        );
         let text = bench.read("all.pem").unwrap();
-        assert!(text.starts_with("-----BEGIN EC PRIVATE KEY") && text.ends_with(&bench.read("own.crt").unwrap()), "{text}");
-        assert!(bench.failure(&MODULE, merged(parse, &json!({"passphrase": "wrong"}))).contains("Invalid password"));
+        assert!(
+            text.starts_with("-----BEGIN EC PRIVATE KEY")
+                && text.ends_with(&bench.read("own.crt").unwrap()),
+            "{text}"
+        );
+        assert!(
+            bench
+                .failure(&MODULE, merged(parse, &json!({"passphrase": "wrong"})))
+                .contains("Invalid password")
+        );
         // Without a key, the archive is a certificate bundle.
-        bench.law(&MODULE, merged(base.clone(), &json!({"other_certificates": ["/scratch/ca.crt"], "return_content": true})));
+        bench.law(
+            &MODULE,
+            merged(
+                base.clone(),
+                &json!({"other_certificates": ["/scratch/ca.crt"], "return_content": true}),
+            ),
+        );
         let wrong = file(json!({"certificate_path": "/scratch/ca.crt"}));
         assert!(bench.failure(&MODULE, wrong).contains("No cert"));
-        assert!(bench.failure(&MODULE, json!({"path": "/scratch/x", "friendly_name": "x"})).contains("nothing to pack"));
-        let (outcome, _) = bench.law(&MODULE, json!({"path": "/scratch/own.p12", "state": "absent", "return_content": true}));
+        assert!(
+            bench
+                .failure(&MODULE, json!({"path": "/scratch/x", "friendly_name": "x"}))
+                .contains("nothing to pack")
+        );
+        let (outcome, _) = bench.law(
+            &MODULE,
+            json!({"path": "/scratch/own.p12", "state": "absent", "return_content": true}),
+        );
         assert_eq!(returned(&outcome, "pkcs12"), "None");
     }
 }

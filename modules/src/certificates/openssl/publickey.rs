@@ -54,17 +54,27 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let outcome = outcome.with("filename", path.display().to_string());
     let public = match public(args, host) {
         // The plan has yet to create the private key, so the public key is unknown too.
-        Err(ModuleError::Unknown(_)) if args.privatekey_path.as_ref().is_some_and(|path| host.is_to_be_made(path)) => None,
+        Err(ModuleError::Unknown(_))
+            if args.privatekey_path.as_ref().is_some_and(|path| host.is_to_be_made(path)) =>
+        {
+            None
+        }
         other => Some(other?),
     };
     let there = host.files().read(&path)?;
-    let same = public.as_ref().is_some_and(|(_, public)| there.is_some_and(|there| is_same(args.format, &there, public)));
-    let make = |_: &mut Host| Ok(public.as_ref().map(|(_, public)| public.clone()).unwrap_or_default());
-    let outcome = settle(&path, args.desired(), same && !args.force, args.backup, outcome, host, make)?;
+    let same = public
+        .as_ref()
+        .is_some_and(|(_, public)| there.is_some_and(|there| is_same(args.format, &there, public)));
+    let make =
+        |_: &mut Host| Ok(public.as_ref().map(|(_, public)| public.clone()).unwrap_or_default());
+    let outcome =
+        settle(&path, args.desired(), same && !args.force, args.backup, outcome, host, make)?;
     let unknown = || Value::unknown(path.display().to_string());
     let (fingerprint, public) = public.map_or_else(
         || (unknown(), unknown()),
-        |(fingerprint, public)| (fingerprint, Value::from(String::from_utf8_lossy(&public).into_owned())),
+        |(fingerprint, public)| {
+            (fingerprint, Value::from(String::from_utf8_lossy(&public).into_owned()))
+        },
     );
     let outcome = outcome.with("fingerprint", fingerprint);
     Ok(if args.return_content { outcome.with("publickey", public) } else { outcome })
@@ -78,7 +88,10 @@ fn public(args: &Args, host: &mut Host) -> Result<(Value, Vec<u8>), ModuleError>
         passphrase: args.privatekey_passphrase.as_deref(),
     };
     let public = key.public(host)?;
-    let fingerprint = describe(&public)?.into_iter().find(|(name, _)| *name == "fingerprints").map_or(Value::Null, |(_, value)| value);
+    let fingerprint = describe(&public)?
+        .into_iter()
+        .find(|(name, _)| *name == "fingerprints")
+        .map_or(Value::Null, |(_, value)| value);
     if args.format == Format::Pem {
         return Ok((fingerprint, public));
     }
@@ -98,11 +111,13 @@ fn public(args: &Args, host: &mut Host) -> Result<(Value, Vec<u8>), ModuleError>
 fn ed25519_to_openssh(pem: &[u8]) -> Option<String> {
     // The DER prefix that precedes the raw key (RFC 8410, section 4).
     const HEAD: [u8; 12] = [0x30, 42, 0x30, 5, 6, 3, 0x2b, 0x65, 112, 3, 33, 0];
-    let text: String = std::str::from_utf8(pem).ok()?.lines().filter(|line| !line.starts_with('-')).collect();
+    let text: String =
+        std::str::from_utf8(pem).ok()?.lines().filter(|line| !line.starts_with('-')).collect();
     let der = STANDARD.decode(text).ok()?;
     let key = der.strip_prefix(&HEAD)?;
     let name = "ssh-ed25519";
-    let parts = [name.as_bytes(), key].map(|part| [&(part.len() as u32).to_be_bytes(), part].concat());
+    let parts =
+        [name.as_bytes(), key].map(|part| [&(part.len() as u32).to_be_bytes(), part].concat());
     Some(format!("{name} {}", STANDARD.encode(parts.concat())))
 }
 
@@ -111,6 +126,9 @@ fn ed25519_to_openssh(pem: &[u8]) -> Option<String> {
 fn is_same(format: Format, there: &[u8], public: &[u8]) -> bool {
     match format {
         Format::Pem => there == public,
-        Format::OpenSsh => there.split(u8::is_ascii_whitespace).take(2).eq(public.split(u8::is_ascii_whitespace).take(2)),
+        Format::OpenSsh => there
+            .split(u8::is_ascii_whitespace)
+            .take(2)
+            .eq(public.split(u8::is_ascii_whitespace).take(2)),
     }
 }

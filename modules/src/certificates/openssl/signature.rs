@@ -50,7 +50,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Returns the type of a public key, such as `RSA`.
 pub(super) fn kind(public: &[u8]) -> Result<String, ModuleError> {
     let said = describe(public)?;
-    Ok(said.into_iter().find(|(name, _)| *name == "type").map(|(_, kind)| kind.to_string()).unwrap_or_default())
+    Ok(said
+        .into_iter()
+        .find(|(name, _)| *name == "type")
+        .map(|(_, kind)| kind.to_string())
+        .unwrap_or_default())
 }
 
 /// Returns true for EdDSA key types, which sign the message itself rather than a digest of it.
@@ -59,7 +63,12 @@ pub(super) fn signs_itself(kind: &str) -> bool {
 }
 
 /// Signs a file.
-pub(super) fn sign(key: &Key<'_>, digest: &str, file: &Path, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
+pub(super) fn sign(
+    key: &Key<'_>,
+    digest: &str,
+    file: &Path,
+    host: &mut Host,
+) -> Result<Vec<u8>, ModuleError> {
     let kind = kind(&key.public(host)?)?;
     let (digest, file) = (format!("-{digest}"), file.display().to_string());
     key.with(host, |host, key_file, pass| {
@@ -67,20 +76,37 @@ pub(super) fn sign(key: &Key<'_>, digest: &str, file: &Path, host: &mut Host) ->
             true => vec!["pkeyutl", "-sign", "-rawin", "-inkey", key_file, "-in", &file],
             false => vec!["dgst", &digest, "-sign", key_file],
         };
-        let words: Vec<&str> = words.into_iter().chain(pass.iter().copied()).chain((!signs_itself(&kind)).then_some(&*file)).collect();
-        Ok(host.query(&openssl(&words, key.passphrase, None))?.require("openssl cannot sign")?.stdout)
+        let words: Vec<&str> = words
+            .into_iter()
+            .chain(pass.iter().copied())
+            .chain((!signs_itself(&kind)).then_some(&*file))
+            .collect();
+        Ok(host
+            .query(&openssl(&words, key.passphrase, None))?
+            .require("openssl cannot sign")?
+            .stdout)
     })
 }
 
 /// Returns true if `signature` is a valid signature of the file under the key `public`.
-pub(super) fn has_signed(public: &[u8], digest: &str, file: &Path, signature: &[u8], host: &mut Host) -> Result<bool, ModuleError> {
+pub(super) fn has_signed(
+    public: &[u8],
+    digest: &str,
+    file: &Path,
+    signature: &[u8],
+    host: &mut Host,
+) -> Result<bool, ModuleError> {
     let kind = kind(public)?;
     let (digest, file) = (format!("-{digest}"), file.display().to_string());
     host.with_private_file("public.pem", public, |host, public| {
         host.with_private_file("signature", signature, |host, signature| {
-            let (public, signature) = (public.display().to_string(), signature.display().to_string());
+            let (public, signature) =
+                (public.display().to_string(), signature.display().to_string());
             let words: &[&str] = match signs_itself(&kind) {
-                true => &["pkeyutl", "-verify", "-rawin", "-pubin", "-inkey", &public, "-sigfile", &signature, "-in", &file],
+                true => &[
+                    "pkeyutl", "-verify", "-rawin", "-pubin", "-inkey", &public, "-sigfile",
+                    &signature, "-in", &file,
+                ],
                 false => &["dgst", &digest, "-verify", &public, "-signature", &signature, &file],
             };
             Ok(host.query(&openssl(words, None, None))?.success())
@@ -100,20 +126,51 @@ mod tests {
         let mut bench = Bench::new();
         bench.write("file", "content");
         bench.write("other", "else");
-        for (kind, more) in [("RSA", json!({"size": 2048})), ("ECC", json!({"curve": "secp521r1"})), ("Ed25519", json!({}))] {
-            let key = merged(json!({"path": "/scratch/key", "type": kind, "passphrase": "word"}), &more);
+        for (kind, more) in [
+            ("RSA", json!({"size": 2048})),
+            ("ECC", json!({"curve": "secp521r1"})),
+            ("Ed25519", json!({})),
+        ] {
+            let key =
+                merged(json!({"path": "/scratch/key", "type": kind, "passphrase": "word"}), &more);
             bench.apply(&crate::certificates::openssl::key::MODULE, key);
-            let with_key =
-                |more: serde_json::Value| merged(json!({"privatekey_path": "/scratch/key", "privatekey_passphrase": "word"}), &more);
-            let own = with_key(json!({"path": "/scratch/crt", "provider": "selfsigned", "force": true}));
+            let with_key = |more: serde_json::Value| {
+                merged(
+                    json!({"privatekey_path": "/scratch/key", "privatekey_passphrase": "word"}),
+                    &more,
+                )
+            };
+            let own =
+                with_key(json!({"path": "/scratch/crt", "provider": "selfsigned", "force": true}));
             bench.apply(&crate::certificates::openssl::certificate::MODULE, own);
-            let signature = returned(&bench.apply(&MODULE, with_key(json!({"path": "/scratch/file"}))).0, "signature");
+            let signature = returned(
+                &bench.apply(&MODULE, with_key(json!({"path": "/scratch/file"}))).0,
+                "signature",
+            );
             for (file, valid) in [("file", "True"), ("other", "False")] {
                 let args = json!({"path": format!("/scratch/{file}"), "certificate_path": "/scratch/crt", "signature": signature});
-                assert_eq!(returned(&bench.law(&info::MODULE, args).0, "valid"), valid, "{kind} {file}");
+                assert_eq!(
+                    returned(&bench.law(&info::MODULE, args).0, "valid"),
+                    valid,
+                    "{kind} {file}"
+                );
             }
         }
-        assert!(bench.failure(&MODULE, json!({"path": "/scratch/none", "privatekey_path": "/scratch/key"})).contains("does not exist"));
-        assert!(bench.failure(&MODULE, json!({"path": "/scratch/file", "privatekey_path": "/scratch/key"})).contains("passphrase"));
+        assert!(
+            bench
+                .failure(
+                    &MODULE,
+                    json!({"path": "/scratch/none", "privatekey_path": "/scratch/key"})
+                )
+                .contains("does not exist")
+        );
+        assert!(
+            bench
+                .failure(
+                    &MODULE,
+                    json!({"path": "/scratch/file", "privatekey_path": "/scratch/key"})
+                )
+                .contains("passphrase")
+        );
     }
 }

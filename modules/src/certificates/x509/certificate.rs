@@ -42,14 +42,21 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let bytes = given(args.path.as_deref(), args.content.as_deref(), host)?;
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() as i64;
     let said = describe(&bytes)?;
-    let end = |name: &str| said.iter().find(|(key, _)| *key == name).and_then(|(_, time)| time.as_str()).unwrap_or_default();
+    let end = |name: &str| {
+        said.iter()
+            .find(|(key, _)| *key == name)
+            .and_then(|(_, time)| time.as_str())
+            .unwrap_or_default()
+    };
     let (from, to) = (end("not_before").to_string(), end("not_after").to_string());
     let mut valid = Vec::new();
     for (name, when) in &args.valid_at {
         let moment = moment(&when.to_string(), now)?;
         valid.push((name.to_string(), Value::Bool(from <= moment && moment <= to)));
     }
-    let outcome = said.into_iter().fold(Outcome::new(), |outcome, (name, value)| outcome.with(name, args.name_encoding.apply(value)));
+    let outcome = said.into_iter().fold(Outcome::new(), |outcome, (name, value)| {
+        outcome.with(name, args.name_encoding.apply(value))
+    });
     Ok(outcome.with("expired", to < format_timestamp(now)).with("valid_at", Value::map(valid)))
 }
 
@@ -69,10 +76,13 @@ fn read(der: &[u8]) -> Option<Description> {
     let version = row.take_if(0xa0).and_then(|version| Some(number(version.row().next()?.content)));
     let serial = row.take_if(INTEGER)?;
     let algorithm = row.take_if(SEQUENCE)?;
-    let (issuer, validity, subject) = (row.take_if(SEQUENCE)?, row.take_if(SEQUENCE)?, row.take_if(SEQUENCE)?);
+    let (issuer, validity, subject) =
+        (row.take_if(SEQUENCE)?, row.take_if(SEQUENCE)?, row.take_if(SEQUENCE)?);
     let key = PublicKey::of(&row.take_if(SEQUENCE)?)?;
-    let extensions = Extensions::of(row.find(|part| part.tag == 0xa3).and_then(|all| all.row().next()));
-    let ((issuer, issuer_ordered), (subject, subject_ordered)) = (names::distinguished(&issuer), names::distinguished(&subject));
+    let extensions =
+        Extensions::of(row.find(|part| part.tag == 0xa3).and_then(|all| all.row().next()));
+    let ((issuer, issuer_ordered), (subject, subject_ordered)) =
+        (names::distinguished(&issuer), names::distinguished(&subject));
     let mut times = validity.row();
     let mut out = vec![
         // The version is zero-based, and omitted if it is 0.
@@ -99,18 +109,26 @@ fn read(der: &[u8]) -> Option<Description> {
 
 /// Formats seconds since 1970 as a certificate's timestamp in UTC, e.g. `20300101000000Z`.
 fn format_timestamp(seconds: i64) -> String {
-    let ((year, month, day), rest) = (civil(seconds.div_euclid(86_400)), seconds.rem_euclid(86_400));
+    let ((year, month, day), rest) =
+        (civil(seconds.div_euclid(86_400)), seconds.rem_euclid(86_400));
     format!("{year:04}{month:02}{day:02}{:02}{:02}{:02}Z", rest / 3600, rest / 60 % 60, rest % 60)
 }
 
-/// Resolves an absolute time (`20300101000000Z`) or one relative to `now` (`+3d12h`) to the absolute form. `now` is in seconds since 1970.
+/// Resolves an absolute time (`20300101000000Z`) or one relative to `now` (`+3d12h`) to the
+/// absolute form. `now` is in seconds since 1970.
 ///
 /// # Errors
 /// [`Unreadable::Time`], if the text has neither form.
 pub(crate) fn moment(text: &str, now: i64) -> Result<String, Unreadable> {
     let wrong = || Unreadable::Time(text.to_string());
-    let Some((sign, rest)) = text.strip_prefix('+').map(|rest| (1, rest)).or(text.strip_prefix('-').map(|rest| (-1, rest))) else {
-        let is_moment = text.len() == 15 && text.ends_with('Z') && text[..14].bytes().all(|byte| byte.is_ascii_digit());
+    let Some((sign, rest)) = text
+        .strip_prefix('+')
+        .map(|rest| (1, rest))
+        .or(text.strip_prefix('-').map(|rest| (-1, rest)))
+    else {
+        let is_moment = text.len() == 15
+            && text.ends_with('Z')
+            && text[..14].bytes().all(|byte| byte.is_ascii_digit());
         return if is_moment { Ok(text.to_string()) } else { Err(wrong()) };
     };
     let (mut seconds, mut rest) = (0, rest);
@@ -124,7 +142,11 @@ pub(crate) fn moment(text: &str, now: i64) -> Result<String, Unreadable> {
             b's' => 1,
             _ => return Err(wrong()),
         };
-        seconds += rest[..digits].parse::<i64>().ok().and_then(|count| count.checked_mul(unit)).ok_or_else(wrong)?;
+        seconds += rest[..digits]
+            .parse::<i64>()
+            .ok()
+            .and_then(|count| count.checked_mul(unit))
+            .ok_or_else(wrong)?;
         rest = &rest[digits + 1..];
     }
     Ok(format_timestamp(now + sign * seconds))

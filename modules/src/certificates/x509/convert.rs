@@ -44,21 +44,35 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = host.resolve(&args.dest_path)?;
     let source = match (&args.src_path, &args.src_content) {
-        (Some(_), Some(_)) => return Err(ModuleError::failed("parameters are mutually exclusive: src_path|src_content")),
-        (None, None) => return Err(ModuleError::failed("one of the following is required: src_path, src_content")),
+        (Some(_), Some(_)) => {
+            return Err(ModuleError::failed(
+                "parameters are mutually exclusive: src_path|src_content",
+            ));
+        }
+        (None, None) => {
+            return Err(ModuleError::failed(
+                "one of the following is required: src_path, src_content",
+            ));
+        }
         (None, Some(text)) if args.src_content_base64 => {
             let bytes = STANDARD.decode(text.split_whitespace().collect::<String>());
-            bytes.map_err(|why| ModuleError::failed(format!("src_content: this is not Base64: {why}")))?
+            bytes.map_err(|why| {
+                ModuleError::failed(format!("src_content: this is not Base64: {why}"))
+            })?
         }
         _ => super::given(args.src_path.as_deref(), args.src_content.as_deref(), host)?,
     };
     let count = String::from_utf8_lossy(&source).matches("-----BEGIN ").count();
     if args.strict && count > 1 {
-        return Err(ModuleError::failed(format!("The input contains {count} PEM objects, expecting only one since strict=true")));
+        return Err(ModuleError::failed(format!(
+            "The input contains {count} PEM objects, expecting only one since strict=true"
+        )));
     }
     describe(&source)?;
-    let der = decoded(&source, &["CERTIFICATE", "X509 CERTIFICATE"]).ok_or(Unreadable::Other("a certificate"))?;
-    let content = if args.format == Format::Der { der } else { pem("CERTIFICATE", &der).into_bytes() };
+    let der = decoded(&source, &["CERTIFICATE", "X509 CERTIFICATE"])
+        .ok_or(Unreadable::Other("a certificate"))?;
+    let content =
+        if args.format == Format::Der { der } else { pem("CERTIFICATE", &der).into_bytes() };
     let kept = host.edit(&path, Content::of(content), args.desired(), args.backup, None)?;
     Ok(host.with_copy(Outcome::new(), kept))
 }
@@ -78,7 +92,19 @@ mod tests {
         bench.law(&MODULE, convert("a.crt", "a.der", "der"));
         bench.law(&MODULE, convert("a.der", "b.crt", "pem"));
         assert!(text.contains(bench.read("b.crt").unwrap().trim()));
-        assert_eq!(bench.law(&MODULE, merged(convert("a.der", "a.crt", "der"), &json!({"backup": true, "mode": "0600"}))).1.len(), 1);
+        assert_eq!(
+            bench
+                .law(
+                    &MODULE,
+                    merged(
+                        convert("a.der", "a.crt", "der"),
+                        &json!({"backup": true, "mode": "0600"})
+                    )
+                )
+                .1
+                .len(),
+            1
+        );
         bench.write("two.crt", format!("{text}{text}"));
         let two = merged(convert("two.crt", "c.crt", "pem"), &json!({"strict": true}));
         assert!(bench.failure(&MODULE, two).contains("2 PEM objects"));

@@ -1,7 +1,9 @@
 //! The `x509_crl_info` module: returns the contents of a certificate revocation list (CRL).
 
 use super::{Description, Unreadable, given, signature_algorithm};
-use crate::certificates::x509::asn1::decode::{Element, INTEGER, Row, SEQUENCE, decoded, number, time};
+use crate::certificates::x509::asn1::decode::{
+    Element, INTEGER, Row, SEQUENCE, decoded, number, time,
+};
 use crate::certificates::x509::asn1::extensions::Extensions;
 use crate::certificates::x509::asn1::names;
 use crate::certificates::x509::asn1::names::Encoding;
@@ -50,8 +52,13 @@ pub(crate) const REASONS: [&str; 11] = [
 ];
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let said = describe(&given(args.path.as_deref(), args.content.as_deref(), host)?, args.list_revoked_certificates)?;
-    Ok(said.into_iter().fold(Outcome::new(), |outcome, (name, value)| outcome.with(name, args.name_encoding.apply(value))))
+    let said = describe(
+        &given(args.path.as_deref(), args.content.as_deref(), host)?,
+        args.list_revoked_certificates,
+    )?;
+    Ok(said.into_iter().fold(Outcome::new(), |outcome, (name, value)| {
+        outcome.with(name, args.name_encoding.apply(value))
+    }))
 }
 
 /// Parses a certificate revocation list into return values; `entries` adds `revoked_certificates`.
@@ -59,14 +66,23 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// # Errors
 /// [`Unreadable::Other`], if the input is not a CRL.
 pub fn describe(given: &[u8], entries: bool) -> Result<Description, Unreadable> {
-    let packed = STANDARD.decode(given.iter().copied().filter(|byte| !byte.is_ascii_whitespace()).collect::<Vec<u8>>());
+    let packed = STANDARD.decode(
+        given.iter().copied().filter(|byte| !byte.is_ascii_whitespace()).collect::<Vec<u8>>(),
+    );
     let is_pem = packed.as_deref().unwrap_or(given).windows(11).any(|part| part == b"-----BEGIN ");
     let der = decoded(given, &["X509 CRL"]);
-    let said = der.as_deref().and_then(|der| describe_der(der, entries)).ok_or(Unreadable::Other("a list of revoked certificates"))?;
-    Ok([("format", Value::str(if is_pem { "pem" } else { "der" }))].into_iter().chain(said).collect())
+    let said = der
+        .as_deref()
+        .and_then(|der| describe_der(der, entries))
+        .ok_or(Unreadable::Other("a list of revoked certificates"))?;
+    Ok([("format", Value::str(if is_pem { "pem" } else { "der" }))]
+        .into_iter()
+        .chain(said)
+        .collect())
 }
 
-/// Parses a CRL in DER into return values; `entries` adds `revoked_certificates`. Returns `None` if it is malformed.
+/// Parses a CRL in DER into return values; `entries` adds `revoked_certificates`. Returns `None` if
+/// it is malformed.
 fn describe_der(der: &[u8], entries: bool) -> Option<Description> {
     let mut row = Row(der).next()?.row().take_if(SEQUENCE)?.row();
     row.take_if(INTEGER);
@@ -82,7 +98,10 @@ fn describe_der(der: &[u8], entries: bool) -> Option<Description> {
         ("next_update", next.into()),
     ];
     if entries {
-        out.push(("revoked_certificates", Value::list(self::entries(der).into_iter().map(|(said, _)| said))));
+        out.push((
+            "revoked_certificates",
+            Value::list(self::entries(der).into_iter().map(|(said, _)| said)),
+        ));
     }
     Some(out)
 }
@@ -101,12 +120,14 @@ pub(crate) fn entries(der: &[u8]) -> Vec<(Value, Vec<u8>)> {
     each.filter_map(|entry| Some((revocation(&entry)?, entry.whole.to_vec()))).collect()
 }
 
-/// Parses one CRL entry into a map of serial number, revocation date, reason, invalidity date and issuer.
+/// Parses one CRL entry into a map of serial number, revocation date, reason, invalidity date and
+/// issuer.
 pub(crate) fn revocation(entry: &Element<'_>) -> Option<Value> {
     let mut row = entry.row();
     let (serial, when) = (row.take_if(INTEGER)?, row.next()?);
     let extensions = Extensions::of(row.next());
-    let ((reason, reason_critical), (since, since_critical)) = (extensions.value("2.5.29.21"), extensions.value("2.5.29.24"));
+    let ((reason, reason_critical), (since, since_critical)) =
+        (extensions.value("2.5.29.21"), extensions.value("2.5.29.24"));
     let (issuer, issuer_critical) = extensions.value("2.5.29.29");
     let reason = reason.and_then(|reason| REASONS.get(usize::from(*reason.content.first()?)));
     Some(Value::map([

@@ -36,10 +36,14 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let said = describe(&given(args.path.as_deref(), args.content.as_deref(), host)?)?;
-    let said: Description = said.into_iter().map(|(name, value)| (name, args.name_encoding.apply(value))).collect();
+    let said: Description =
+        said.into_iter().map(|(name, value)| (name, args.name_encoding.apply(value))).collect();
     if said.contains(&("signature_valid", Value::Bool(false))) {
         let failure = Failure::new("CSR signature is invalid!");
-        return Err(said.into_iter().fold(failure, |failure, (name, value)| failure.with(name, value)).into());
+        return Err(said
+            .into_iter()
+            .fold(failure, |failure, (name, value)| failure.with(name, value))
+            .into());
     }
     Ok(said.into_iter().fold(Outcome::new(), |outcome, (name, value)| outcome.with(name, value)))
 }
@@ -53,10 +57,12 @@ pub fn describe(given: &[u8]) -> Result<Description, Unreadable> {
     der.as_deref().and_then(read).ok_or(Unreadable::Other("a request for a certificate"))
 }
 
-/// Parses a CSR in DER into return values, verifying its signature for `signature_valid`. Returns `None` if it is malformed.
+/// Parses a CSR in DER into return values, verifying its signature for `signature_valid`. Returns
+/// `None` if it is malformed.
 fn read(der: &[u8]) -> Option<Description> {
     let mut outer = Row(der).next()?.row();
-    let (signed, algorithm, signature) = (outer.take_if(SEQUENCE)?, outer.take_if(SEQUENCE)?, outer.take_if(BITS)?);
+    let (signed, algorithm, signature) =
+        (outer.take_if(SEQUENCE)?, outer.take_if(SEQUENCE)?, outer.take_if(BITS)?);
     let mut row = signed.row();
     row.take_if(INTEGER)?;
     let (subject, subject_ordered) = names::distinguished(&row.take_if(SEQUENCE)?);
@@ -65,7 +71,9 @@ fn read(der: &[u8]) -> Option<Description> {
     let attributes = row.take_if(0xa0).into_iter().flat_map(|all| all.row());
     let wanted = attributes.filter_map(|attribute| {
         let mut row = attribute.row();
-        (row.take_if(OID)?.oid() == "1.2.840.113549.1.9.14").then(|| row.next()?.row().next()).flatten()
+        (row.take_if(OID)?.oid() == "1.2.840.113549.1.9.14")
+            .then(|| row.next()?.row().next())
+            .flatten()
     });
     let extensions = Extensions::of({ wanted }.next());
     let is_valid = key.has_signed(&signature_algorithm(&algorithm), signed.whole, signature.bits());

@@ -37,9 +37,15 @@ impl From<Unreadable> for ModuleError {
 
 /// Returns the bytes of the file `path` or of `content`, exactly one of which must be set. Fails
 /// with `ModuleError::Unknown` if the plan has yet to create the file.
-fn given(path: Option<&Path>, content: Option<&str>, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
+fn given(
+    path: Option<&Path>,
+    content: Option<&str>,
+    host: &mut Host,
+) -> Result<Vec<u8>, ModuleError> {
     match (path, content) {
-        (Some(_), Some(_)) => Err(ModuleError::failed("parameters are mutually exclusive: path|content")),
+        (Some(_), Some(_)) => {
+            Err(ModuleError::failed("parameters are mutually exclusive: path|content"))
+        }
         (None, None) => Err(ModuleError::failed("one of the following is required: path, content")),
         (None, Some(content)) => Ok(content.as_bytes().to_vec()),
         (Some(path), None) => {
@@ -78,7 +84,8 @@ pub(crate) const SIGNATURES: &[(&str, &str)] = &[
     ("1.3.101.113", "ED448"),
 ];
 
-/// Returns the name of a signature's AlgorithmIdentifier, e.g. `sha256WithRSAEncryption`, or its OID if unknown.
+/// Returns the name of a signature's AlgorithmIdentifier, e.g. `sha256WithRSAEncryption`, or its
+/// OID if unknown.
 fn signature_algorithm(algorithm: &Element<'_>) -> String {
     let oid = algorithm.row().take_if(OID).map(|oid| oid.oid()).unwrap_or_default();
     SIGNATURES.iter().find(|known| known.0 == oid).map_or(oid, |known| known.1.to_string())

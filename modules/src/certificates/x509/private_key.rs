@@ -41,17 +41,21 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(said.into_iter().fold(state, |outcome, (name, value)| outcome.with(name, value)))
 }
 
-/// Inspects a private key with the host's `openssl` and returns the module's return values. Fails if the key cannot be read or, with
-/// `check_consistency`, is inconsistent.
+/// Inspects a private key with the host's `openssl` and returns the module's return values. Fails
+/// if the key cannot be read or, with `check_consistency`, is inconsistent.
 fn describe(args: &Args, key: Vec<u8>, host: &mut Host) -> Result<Description, ModuleError> {
     let passphrase = args.passphrase.as_deref().unwrap_or_default();
     let mut ask = |words: &[&str]| {
-        let words: Vec<&str> = ["pkey", "-passin", "env:ENGINE_PASSPHRASE"].iter().chain(words).copied().collect();
+        let words: Vec<&str> =
+            ["pkey", "-passin", "env:ENGINE_PASSPHRASE"].iter().chain(words).copied().collect();
         host.query(&openssl(&words, Some(passphrase), Some(key.clone())))
     };
     let public = ask(&["-pubout"])?;
     if !public.success() {
-        let failure = Failure::new(format!("the private key cannot be read, or its passphrase is another one: {}", public.errors().trim()));
+        let failure = Failure::new(format!(
+            "the private key cannot be read, or its passphrase is another one: {}",
+            public.errors().trim()
+        ));
         return Err(failure.with("can_load_key", true).with("can_parse_key", false).into());
     }
     let mut said = vec![("public_key", Value::from(public.text()))];
@@ -60,8 +64,12 @@ fn describe(args: &Args, key: Vec<u8>, host: &mut Host) -> Result<Description, M
     }
     if args.return_private_key_data {
         // Request PEM: for DER, openssl writes a traditional format that differs for each key type.
-        let private = decoded(&ask(&[])?.require("openssl cannot write the key")?.stdout, &["PRIVATE KEY"]);
-        said.push(("private_data", private.as_deref().and_then(private_numbers).unwrap_or_default().into_secret()));
+        let private =
+            decoded(&ask(&[])?.require("openssl cannot write the key")?.stdout, &["PRIVATE KEY"]);
+        said.push((
+            "private_data",
+            private.as_deref().and_then(private_numbers).unwrap_or_default().into_secret(),
+        ));
     }
     if args.check_consistency {
         let fits = ask(&["-noout", "-check"])?.success();

@@ -31,12 +31,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(said.into_iter().fold(Outcome::new(), |outcome, (name, value)| outcome.with(name, value)))
 }
 
-/// Parses a public key in PEM or DER into the return values `type`, `public_data` and `fingerprints`.
+/// Parses a public key in PEM or DER into the return values `type`, `public_data` and
+/// `fingerprints`.
 ///
 /// # Errors
 /// [`Unreadable::Other`], if the input is not a public key.
 pub fn describe(given: &[u8]) -> Result<Description, Unreadable> {
     let der = decoded(given, &["PUBLIC KEY"]);
-    let key = der.as_deref().and_then(|der| PublicKey::of(&Row(der).next()?)).ok_or(Unreadable::Other("a public key"))?;
-    Ok(vec![("type", key.kind().into()), ("public_data", key.numbers()), ("fingerprints", key.fingerprints())])
+    let key = der
+        .as_deref()
+        .and_then(|der| PublicKey::of(&Row(der).next()?))
+        .ok_or(Unreadable::Other("a public key"))?;
+    Ok(vec![
+        ("type", key.kind().into()),
+        ("public_data", key.numbers()),
+        ("fingerprints", key.fingerprints()),
+    ])
 }

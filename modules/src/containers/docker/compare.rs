@@ -27,7 +27,8 @@ pub enum Strictness {
 }
 
 impl Shape {
-    /// Returns the default strictness for options of this shape, used unless the task's `comparisons` names another.
+    /// Returns the default strictness for options of this shape, used unless the task's
+    /// `comparisons` names another.
     pub fn usual(self) -> Strictness {
         match self {
             Shape::Value | Shape::List => Strictness::Strict,
@@ -56,23 +57,28 @@ pub fn satisfies(shape: Shape, strictness: Strictness, wanted: &Json, there: &Js
         Shape::Set => {
             let (wanted, there) = (list(wanted), list(there));
             let all = wanted.iter().all(|item| there.iter().any(|other| item_matches(item, other)));
-            all && (!strict || there.iter().all(|other| wanted.iter().any(|item| item_matches(item, other))))
+            all && (!strict
+                || there.iter().all(|other| wanted.iter().any(|item| item_matches(item, other))))
         }
         Shape::Dict => {
             let empty = serde_json::Map::new();
-            let (wanted, there) = (wanted.as_object().unwrap_or(&empty), there.as_object().unwrap_or(&empty));
-            let all = wanted.iter().all(|(key, value)| there.get(key).is_some_and(|other| same(value, other)));
+            let (wanted, there) =
+                (wanted.as_object().unwrap_or(&empty), there.as_object().unwrap_or(&empty));
+            let all = wanted
+                .iter()
+                .all(|(key, value)| there.get(key).is_some_and(|other| same(value, other)));
             all && (!strict || there.keys().all(|key| wanted.contains_key(key)))
         }
     }
 }
 
-/// Returns true if the wanted set item matches `other`. Dictionaries are compared only in the keys that `item` has.
+/// Returns true if the wanted set item matches `other`. Dictionaries are compared only in the keys
+/// that `item` has.
 fn item_matches(item: &Json, other: &Json) -> bool {
     match (item, other) {
-        (Json::Object(item), Json::Object(other)) => {
-            item.iter().all(|(key, value)| other.get(key).map_or(is_zero_value(value), |there| item_matches(value, there)))
-        }
+        (Json::Object(item), Json::Object(other)) => item.iter().all(|(key, value)| {
+            other.get(key).map_or(is_zero_value(value), |there| item_matches(value, there))
+        }),
         _ => same(item, other),
     }
 }
@@ -118,8 +124,16 @@ mod tests {
             (Dict, json!({"a": "1"}), json!({"a": "2"}), false, false),
             (Dict, json!({}), json!(null), true, true),
         ] {
-            assert_eq!(satisfies(shape, Strict, &wanted, &there), strictly, "{shape:?} {wanted} {there}");
-            assert_eq!(satisfies(shape, AllowMorePresent, &wanted, &there), loosely, "{shape:?} {wanted} {there}");
+            assert_eq!(
+                satisfies(shape, Strict, &wanted, &there),
+                strictly,
+                "{shape:?} {wanted} {there}"
+            );
+            assert_eq!(
+                satisfies(shape, AllowMorePresent, &wanted, &there),
+                loosely,
+                "{shape:?} {wanted} {there}"
+            );
             assert!(satisfies(shape, Ignore, &wanted, &there));
         }
     }

@@ -48,8 +48,11 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let words = match (&args.argv, &args.command) {
         (Some(argv), None) => argv.clone(),
-        (None, Some(line)) => host::processes::command::words(line).map_err(|why| ModuleError::failed(format!("command: {why}")))?,
-        (None, None) => return Err(ModuleError::failed("one of the following is required: argv, command")),
+        (None, Some(line)) => host::processes::command::words(line)
+            .map_err(|why| ModuleError::failed(format!("command: {why}")))?,
+        (None, None) => {
+            return Err(ModuleError::failed("one of the following is required: argv, command"));
+        }
         _ => return Err(ModuleError::failed("parameters are mutually exclusive: argv|command")),
     };
     if args.detach && args.stdin.is_some() {
@@ -70,8 +73,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if let Some(folder) = &args.chdir {
         body["WorkingDir"] = json!(folder);
     }
-    let line = words.iter().map(|word| host::processes::command::quoted(word)).collect::<Vec<_>>().join(" ");
-    host.unpredicted(Change::new(Action::Run, "command", format!("{line} in the container {}", args.container)));
+    let line = words
+        .iter()
+        .map(|word| host::processes::command::quoted(word))
+        .collect::<Vec<_>>()
+        .join(" ");
+    host.unpredicted(Change::new(
+        Action::Run,
+        "command",
+        format!("{line} in the container {}", args.container),
+    ));
     let call = Call::post(format!("/containers/{}/exec", escaped(&args.container)), &body);
     let Some(made) = host.tell_engine(&engine, &call)? else {
         let outcome = Outcome::new();
@@ -85,14 +96,25 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(Failure::new(format!("Could not find container \"{}\"", args.container)).into());
     }
     if made.status == 409 {
-        return Err(
-            Failure::new(format!("The container \"{}\" has been paused or does not run ({})", args.container, made.message())).into()
-        );
+        return Err(Failure::new(format!(
+            "The container \"{}\" has been paused or does not run ({})",
+            args.container,
+            made.message()
+        ))
+        .into());
     }
-    let id = made.require("cannot run the program")?.json()["Id"].as_str().unwrap_or_default().to_string();
+    let id = made.require("cannot run the program")?.json()["Id"]
+        .as_str()
+        .unwrap_or_default()
+        .to_string();
     let start = json!({"Detach": args.detach, "Tty": args.tty});
-    let call = Call { stdin, patience: Some(Duration::ZERO), ..Call::post(format!("/exec/{id}/start"), &start) };
-    let answer = host.tell_engine(&engine, &call)?.unwrap_or_default().require("cannot run the program")?;
+    let call = Call {
+        stdin,
+        patience: Some(Duration::ZERO),
+        ..Call::post(format!("/exec/{id}/start"), &start)
+    };
+    let answer =
+        host.tell_engine(&engine, &call)?.unwrap_or_default().require("cannot run the program")?;
     if args.detach {
         return Ok(Outcome::new().with("exec_id", id));
     }
@@ -101,10 +123,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let rc = ended["ExitCode"].as_i64().unwrap_or(0);
     let shown = |bytes: Vec<u8>| {
         let text = String::from_utf8_lossy(&bytes).into_owned();
-        Value::from(if args.strip_empty_ends { text.trim_end_matches(['\r', '\n']).to_string() } else { text })
+        Value::from(if args.strip_empty_ends {
+            text.trim_end_matches(['\r', '\n']).to_string()
+        } else {
+            text
+        })
     };
     if rc != 0 {
-        return Err(Failure::new("non-zero return code").with("stdout", shown(out)).with("stderr", shown(err)).with("rc", rc).into());
+        return Err(Failure::new("non-zero return code")
+            .with("stdout", shown(out))
+            .with("stderr", shown(err))
+            .with("rc", rc)
+            .into());
     }
     Ok(Outcome::new().with("stdout", shown(out)).with("stderr", shown(err)).with("rc", rc))
 }

@@ -114,32 +114,48 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
     let (repository, tag) = image_parts(&args.name);
-    let name = if is_image_id(&args.name) { args.name.clone() } else { image_name(repository, tag.unwrap_or(&args.tag)) };
+    let name = if is_image_id(&args.name) {
+        args.name.clone()
+    } else {
+        image_name(repository, tag.unwrap_or(&args.tag))
+    };
     if args.state == State::Absent {
         return remove(&name, args.force_absent, true, &engine, host)
             .map(|gone| Outcome::new().with("image", gone.image).with("actions", gone.actions));
     }
     let Some(source) = args.source else {
-        return Err(ModuleError::failed("state is present but all of the following are missing: source"));
+        return Err(ModuleError::failed(
+            "state is present but all of the following are missing: source",
+        ));
     };
     let mut output = None;
     let mut image = match source {
-        Source::Local => ensure(&name, None, Policy::Never, &engine, host).map_err(|halt| match halt {
-            ModuleError::Failed(_) => ModuleError::failed(format!("Cannot find the image {name} locally.")),
-            unknown => unknown,
-        })?,
+        Source::Local => {
+            ensure(&name, None, Policy::Never, &engine, host).map_err(|halt| match halt {
+                ModuleError::Failed(_) => {
+                    ModuleError::failed(format!("Cannot find the image {name} locally."))
+                }
+                unknown => unknown,
+            })?
+        }
         Source::Pull => {
             let platform = args.pull.as_ref().and_then(|map| part(map, "platform")).map(text);
-            let policy = if args.force_source { Policy::Always { foresee: true } } else { Policy::Missing };
+            let policy =
+                if args.force_source { Policy::Always { foresee: true } } else { Policy::Missing };
             ensure(&name, platform.as_deref(), policy, &engine, host)?
         }
         Source::Load => {
-            let path =
-                args.load_path.as_ref().ok_or_else(|| Failure::new("source is load but all of the following are missing: load_path"))?;
-            obtain(&name, args.force_source, &engine, host, |host| load(path, &name, &engine, host))?
+            let path = args.load_path.as_ref().ok_or_else(|| {
+                Failure::new("source is load but all of the following are missing: load_path")
+            })?;
+            obtain(&name, args.force_source, &engine, host, |host| {
+                load(path, &name, &engine, host)
+            })?
         }
         Source::Build => {
-            let build = args.build.as_ref().ok_or_else(|| Failure::new("source is build but all of the following are missing: build"))?;
+            let build = args.build.as_ref().ok_or_else(|| {
+                Failure::new("source is build but all of the following are missing: build")
+            })?;
             let (image, said) = self::build(&name, build, args.force_source, &engine, host)?;
             output = said;
             image
@@ -158,7 +174,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         push(&pushed, &engine, host)?;
     }
     // Inspect the image again: it may be new, or have gained a tag or digest.
-    if (image.is_none() || args.repository.is_some() || args.push) && host.is_settled("image", &name) {
+    if (image.is_none() || args.repository.is_some() || args.push)
+        && host.is_settled("image", &name)
+    {
         image = find(&name, &engine, host)?;
     }
     let outcome = Outcome::new().with("actions", Value::list([]));
@@ -172,7 +190,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     })
 }
 
-/// Builds an image, unless it exists and `again` is false. Returns its inspection data, if known yet, and the build's log, if one ran.
+/// Builds an image, unless it exists and `again` is false. Returns its inspection data, if known
+/// yet, and the build's log, if one ran.
 pub(super) fn build(
     name: &str,
     build: &Map,
@@ -180,8 +199,10 @@ pub(super) fn build(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<(Option<Json>, Option<String>), ModuleError> {
-    let path = part(build, "path").ok_or_else(|| Failure::new("missing required arguments: path found in build"))?;
-    let folder = PathBuf::from_value(path).map_err(|why| ModuleError::failed(format!("build.path {why}")))?;
+    let path = part(build, "path")
+        .ok_or_else(|| Failure::new("missing required arguments: path found in build"))?;
+    let folder = PathBuf::from_value(path)
+        .map_err(|why| ModuleError::failed(format!("build.path {why}")))?;
     let query = query(build, name)?;
     let mut output = None;
     let image = obtain(name, again, engine, host, |host| {
@@ -191,8 +212,8 @@ pub(super) fn build(
     Ok((image, output))
 }
 
-/// Runs `work` to build or load an image if it is missing or `again` is set, and records any change. Returns its inspection data, or `None`
-/// if that is known only after apply.
+/// Runs `work` to build or load an image if it is missing or `again` is set, and records any
+/// change. Returns its inspection data, or `None` if that is known only after apply.
 fn obtain(
     name: &str,
     again: bool,
@@ -210,25 +231,42 @@ fn obtain(
         if host.attempt(work)? {
             let after = find(name, engine, host)?.unwrap_or_default();
             if after["Id"] != before {
-                host.record(Change::new(Action::Update, "image", name).field("id", value(&before), value(&after["Id"])));
+                host.record(Change::new(Action::Update, "image", name).field(
+                    "id",
+                    value(&before),
+                    value(&after["Id"]),
+                ));
             }
             return Ok(Some(after));
         }
-        host.unpredicted(Change::new(Action::Run, "command", format!("make the image {name} again")));
+        host.unpredicted(Change::new(
+            Action::Run,
+            "command",
+            format!("make the image {name} again"),
+        ));
         return Ok(None);
     }
     let unknown = Value::unknown(format!("the image {name}"));
-    let change = Change::new(Action::Create, "image", name).field("id", value(&before), unknown.clone());
+    let change =
+        Change::new(Action::Create, "image", name).field("id", value(&before), unknown.clone());
     host.make_so(change, unknown, work)?;
     Ok(if host.is_settled("image", name) { find(name, engine, host)? } else { None })
 }
 
-/// Loads a tar archive on the host into Docker. Fails if the image `name` does not exist afterwards.
-fn load(path: &std::path::Path, name: &str, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
-    let content = host
-        .files()
-        .read(path)?
-        .ok_or_else(|| Failure::new(format!("Error opening image archive {}: there is no such file", path.display())))?;
+/// Loads a tar archive on the host into Docker. Fails if the image `name` does not exist
+/// afterwards.
+fn load(
+    path: &std::path::Path,
+    name: &str,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let content = host.files().read(path)?.ok_or_else(|| {
+        Failure::new(format!(
+            "Error opening image archive {}: there is no such file",
+            path.display()
+        ))
+    })?;
     let call = Call {
         body: Some((content, "application/x-tar")),
         patience: Some(Duration::from_secs(600)),
@@ -239,9 +277,12 @@ fn load(path: &std::path::Path, name: &str, engine: &Engine, host: &mut Host) ->
     let lines = said(&answer.body, &doing)?;
     let words: String = lines.iter().filter_map(|line| line["stream"].as_str()).collect();
     if host.ask_engine(engine, &format!("/images/{}/json", path_of(name)))?.is_none() {
-        return Err(Failure::new(format!("The archive did not contain image '{name}'. Instead, found: {}", words.trim()))
-            .with("stdout", words)
-            .into());
+        return Err(Failure::new(format!(
+            "The archive did not contain image '{name}'. Instead, found: {}",
+            words.trim()
+        ))
+        .with("stdout", words)
+        .into());
     }
     Ok(())
 }
@@ -254,7 +295,9 @@ pub(crate) fn path_of(name: &str) -> String {
 /// Builds the URL query string of `POST /build` from the option `build` and the image's name.
 fn query(build: &Map, name: &str) -> Result<String, ModuleError> {
     let truth = |key: &str, default: bool| {
-        part(build, key).map_or(Ok(default), bool::from_value).map_err(|why| ModuleError::failed(format!("build.{key} {why}")))
+        part(build, key)
+            .map_or(Ok(default), bool::from_value)
+            .map_err(|why| ModuleError::failed(format!("build.{key} {why}")))
     };
     let mut query = vec![("t".to_string(), name.to_string())];
     query.push(("rm".into(), truth("rm", true)?.to_string()));
@@ -262,17 +305,31 @@ fn query(build: &Map, name: &str) -> Result<String, ModuleError> {
     if truth("pull", false)? {
         query.push(("pull".into(), "1".into()));
     }
-    for (key, name) in [("dockerfile", "dockerfile"), ("network", "networkmode"), ("target", "target"), ("platform", "platform")] {
+    for (key, name) in [
+        ("dockerfile", "dockerfile"),
+        ("network", "networkmode"),
+        ("target", "target"),
+        ("platform", "platform"),
+    ] {
         query.extend(part(build, key).map(|given| (name.to_string(), text(given))));
     }
     for (key, name) in [("args", "buildargs"), ("labels", "labels")] {
-        query.extend(part(build, key).and_then(Value::as_map).map(|map| (name.to_string(), texts(map).to_string())));
+        query.extend(
+            part(build, key)
+                .and_then(Value::as_map)
+                .map(|map| (name.to_string(), texts(map).to_string())),
+        );
     }
     if let Some(from) = part(build, "cache_from").and_then(Value::as_list) {
-        query.push(("cachefrom".into(), json!(from.iter().map(text).collect::<Vec<_>>()).to_string()));
+        query.push((
+            "cachefrom".into(),
+            json!(from.iter().map(text).collect::<Vec<_>>()).to_string(),
+        ));
     }
     if let Some(hosts) = part(build, "etc_hosts").and_then(Value::as_map) {
-        query.extend(hosts.iter().map(|(name, ip)| ("extrahosts".into(), format!("{name}:{}", text(ip)))));
+        query.extend(
+            hosts.iter().map(|(name, ip)| ("extrahosts".into(), format!("{name}:{}", text(ip)))),
+        );
     }
     if let Some(size) = part(build, "shm_size") {
         query.push(("shmsize".into(), bytes("shm_size", &text(size))?.to_string()));
@@ -288,17 +345,36 @@ fn query(build: &Map, name: &str) -> Result<String, ModuleError> {
             query.push((key, words));
         }
     }
-    Ok(query.iter().map(|(key, value)| format!("{key}={}", escaped(value))).collect::<Vec<_>>().join("&"))
+    Ok(query
+        .iter()
+        .map(|(key, value)| format!("{key}={}", escaped(value)))
+        .collect::<Vec<_>>()
+        .join("&"))
 }
 
 /// Sends `folder` to Docker as the build context and builds the image. Returns the build's log.
-fn run_build(folder: &std::path::Path, query: &str, build: &Map, engine: &Engine, host: &mut Host) -> Result<String, ModuleError> {
+fn run_build(
+    folder: &std::path::Path,
+    query: &str,
+    build: &Map,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<String, ModuleError> {
     let dockerfile = part(build, "dockerfile").map_or_else(|| "Dockerfile".to_string(), text);
     let context = host.build_context(folder, &dockerfile)?;
-    let patience = part(build, "http_timeout").and_then(Value::as_int).and_then(|s| u64::try_from(s).ok()).map(Duration::from_secs);
+    let patience = part(build, "http_timeout")
+        .and_then(Value::as_int)
+        .and_then(|s| u64::try_from(s).ok())
+        .map(Duration::from_secs);
     let patience = Some(patience.unwrap_or(Duration::from_secs(1800)));
-    let headers = all_credentials(host)?.map(|logins| ("X-Registry-Config", logins)).into_iter().collect();
-    let call = Call { body: Some((context, "application/x-tar")), patience, headers, ..Call::new("POST", format!("/build?{query}")) };
+    let headers =
+        all_credentials(host)?.map(|logins| ("X-Registry-Config", logins)).into_iter().collect();
+    let call = Call {
+        body: Some((context, "application/x-tar")),
+        patience,
+        headers,
+        ..Call::new("POST", format!("/build?{query}"))
+    };
     let answer = host.tell_engine(engine, &call)?.unwrap_or_default();
     let doing = "Error building the image";
     let answer = answer.require(doing)?;
@@ -308,30 +384,52 @@ fn run_build(folder: &std::path::Path, query: &str, build: &Map, engine: &Engine
 
 /// Saves an image as a tar archive that Docker can load, unless the file already holds this image
 /// under this name.
-fn archive(name: &str, path: &std::path::Path, image: Option<&Json>, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
+fn archive(
+    name: &str,
+    path: &std::path::Path,
+    image: Option<&Json>,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     let shown = path.display().to_string();
     let id = image.and_then(|i| i["Id"].as_str()).map(str::to_string);
     if let (Some(id), Some(kept)) = (&id, host.files().read(path)?) {
         let (ids, names) = archive_contents(&kept);
-        if ids.iter().any(|other| other == id.trim_start_matches("sha256:")) && names.iter().any(|other| other == name) {
+        if ids.iter().any(|other| other == id.trim_start_matches("sha256:"))
+            && names.iter().any(|other| other == name)
+        {
             return Ok(());
         }
     }
-    let change = Change::new(Action::Update, "file", shown.as_str()).field("image", Value::Null, Value::from(name));
+    let change = Change::new(Action::Update, "file", shown.as_str()).field(
+        "image",
+        Value::Null,
+        Value::from(name),
+    );
     host.make_so(change, Value::Null, |host| {
-        let call = Call { patience: Some(Duration::from_secs(600)), ..Call::new("GET", format!("/images/{}/get", path_of(name))) };
-        let content = host.question_engine(engine, &call)?.require(&format!("Error getting image {name}"))?.body;
+        let call = Call {
+            patience: Some(Duration::from_secs(600)),
+            ..Call::new("GET", format!("/images/{}/get", path_of(name)))
+        };
+        let content = host
+            .question_engine(engine, &call)?
+            .require(&format!("Error getting image {name}"))?
+            .body;
         host.files().place(path, &content)
     })
 }
 
-/// Returns the IDs (without `sha256:`) and the tags of the images in a tar archive. With containerd's image store the IDs are the digests
-/// in the index; otherwise those of the configurations.
+/// Returns the IDs (without `sha256:`) and the tags of the images in a tar archive. With
+/// containerd's image store the IDs are the digests in the index; otherwise those of the
+/// configurations.
 fn archive_contents(content: &[u8]) -> (Vec<String>, Vec<String>) {
     let mut archive = tar::Archive::new(content);
     let (mut ids, mut names) = (Vec::new(), Vec::new());
     for mut entry in archive.entries().into_iter().flatten().flatten() {
-        let Some(name) = entry.path().ok().and_then(|path| path.to_str().map(str::to_string)) else { continue };
+        let Some(name) = entry.path().ok().and_then(|path| path.to_str().map(str::to_string))
+        else {
+            continue;
+        };
         if name != "manifest.json" && name != "index.json" {
             continue;
         }
@@ -341,18 +439,34 @@ fn archive_contents(content: &[u8]) -> (Vec<String>, Vec<String>) {
         }
         let described: Json = serde_json::from_str(&text).unwrap_or_default();
         let list = |json: &Json| json.as_array().cloned().unwrap_or_default();
-        let plain = |id: &str| id.trim_end_matches(".json").rsplit(['/', ':']).next().unwrap_or_default().to_string();
-        ids.extend(list(&described["manifests"]).iter().filter_map(|one| Some(plain(one["digest"].as_str()?))));
+        let plain = |id: &str| {
+            id.trim_end_matches(".json").rsplit(['/', ':']).next().unwrap_or_default().to_string()
+        };
+        ids.extend(
+            list(&described["manifests"])
+                .iter()
+                .filter_map(|one| Some(plain(one["digest"].as_str()?))),
+        );
         for image in list(&described) {
             ids.extend(image["Config"].as_str().map(plain));
-            names.extend(list(&image["RepoTags"]).iter().filter_map(|tag| tag.as_str().map(str::to_string)));
+            names.extend(
+                list(&image["RepoTags"]).iter().filter_map(|tag| tag.as_str().map(str::to_string)),
+            );
         }
     }
     (ids, names)
 }
 
-/// Tags the image `name` as `other`. If that tag belongs to another image, it is moved only with `force`.
-fn tag_as(name: &str, image: Option<&Json>, other: &str, force: bool, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
+/// Tags the image `name` as `other`. If that tag belongs to another image, it is moved only with
+/// `force`.
+fn tag_as(
+    name: &str,
+    image: Option<&Json>,
+    other: &str,
+    force: bool,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     let there = find(other, engine, host)?;
     let same = match (&there, image) {
         (Some(there), Some(image)) => there["Id"] == image["Id"],
@@ -363,16 +477,28 @@ fn tag_as(name: &str, image: Option<&Json>, other: &str, force: bool, engine: &E
         return Ok(());
     }
     let before = there.map(|t| t["Id"].clone()).unwrap_or_default();
-    let after = image.map_or_else(|| Value::unknown(format!("the image {name}")), |i| value(&i["Id"]));
+    let after =
+        image.map_or_else(|| Value::unknown(format!("the image {name}")), |i| value(&i["Id"]));
     let becomes = image.map_or_else(|| after.clone(), value);
     let change =
-        Change::new(if before.is_null() { Action::Create } else { Action::Update }, "image", other).field("id", value(&before), after);
+        Change::new(if before.is_null() { Action::Create } else { Action::Update }, "image", other)
+            .field("id", value(&before), after);
     let (base, tag) = image_parts(other);
-    let call =
-        Call::new("POST", format!("/images/{}/tag?repo={}&tag={}&force=1", path_of(name), escaped(base), escaped(tag.unwrap_or("latest"))));
+    let call = Call::new(
+        "POST",
+        format!(
+            "/images/{}/tag?repo={}&tag={}&force=1",
+            path_of(name),
+            escaped(base),
+            escaped(tag.unwrap_or("latest"))
+        ),
+    );
     host.make_so(change, becomes, |host| {
         let answer = host.tell_engine(engine, &call)?;
-        answer.map(|a| a.require(&format!("Error: failed to tag image {other}"))).transpose().map(|_| ())
+        answer
+            .map(|a| a.require(&format!("Error: failed to tag image {other}")))
+            .transpose()
+            .map(|_| ())
     })
 }
 
@@ -384,7 +510,10 @@ fn push(name: &str, engine: &Engine, host: &mut Host) -> Result<(), ModuleError>
     let call = Call {
         headers: vec![("X-Registry-Auth", auth)],
         patience: Some(Duration::from_secs(600)),
-        ..Call::new("POST", format!("/images/{}/push?tag={}", path_of(base), escaped(tag.unwrap_or("latest"))))
+        ..Call::new(
+            "POST",
+            format!("/images/{}/push?tag={}", path_of(base), escaped(tag.unwrap_or("latest"))),
+        )
     };
     let change = Change::new(Action::Run, "command", format!("push the image {name}"));
     let Some(answer) = host.tell_engine(engine, &call)? else {
@@ -407,29 +536,58 @@ pub(super) struct Gone {
     pub(super) deleted: Vec<String>,
 }
 
-/// Removes an image by name or ID, if it exists; `prune` removes its untagged parents too. Returns what was, or in a plan would be,
-/// untagged and deleted.
-pub(super) fn remove(name: &str, force: bool, prune: bool, engine: &Engine, host: &mut Host) -> Result<Gone, ModuleError> {
-    let mut gone = Gone { image: Value::map::<&str>([]), actions: Value::list([]), untagged: Vec::new(), deleted: Vec::new() };
+/// Removes an image by name or ID, if it exists; `prune` removes its untagged parents too. Returns
+/// what was, or in a plan would be, untagged and deleted.
+pub(super) fn remove(
+    name: &str,
+    force: bool,
+    prune: bool,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<Gone, ModuleError> {
+    let mut gone = Gone {
+        image: Value::map::<&str>([]),
+        actions: Value::list([]),
+        untagged: Vec::new(),
+        deleted: Vec::new(),
+    };
     let Some(image) = find(name, engine, host)? else { return Ok(gone) };
     gone.image = value(&image);
     gone.actions = Value::list([Value::from(format!("Removed image {name}"))]);
-    let names = |key: &str| image[key].as_array().into_iter().flatten().filter_map(Json::as_str).map(str::to_string).collect::<Vec<_>>();
+    let names = |key: &str| {
+        image[key]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter_map(Json::as_str)
+            .map(str::to_string)
+            .collect::<Vec<_>>()
+    };
     if !host.is_live() && !force && names("RepoTags").len() <= 1 {
         require_unused(name, &image, engine, host)?;
     }
-    let change = Change::new(Action::Delete, "image", name).field("id", value(&image["Id"]), Value::Null);
+    let change =
+        Change::new(Action::Delete, "image", name).field("id", value(&image["Id"]), Value::Null);
     let path = format!("/images/{}?force={force}&noprune={}", path_of(name), !prune);
     let mut answer = None;
     host.make_so(change, Value::Null, |host| {
         let call = Call::new("DELETE", path);
-        answer = host.tell_engine(engine, &call)?.map(|a| a.require(&format!("Error removing image {name}"))).transpose()?;
+        answer = host
+            .tell_engine(engine, &call)?
+            .map(|a| a.require(&format!("Error removing image {name}")))
+            .transpose()?;
         Ok(())
     })?;
     match answer {
         Some(answer) => {
             let said = answer.json();
-            let all = |key: &str| said.as_array().into_iter().flatten().filter_map(|l| Some(l[key].as_str()?.to_string())).collect();
+            let all = |key: &str| {
+                said.as_array()
+                    .into_iter()
+                    .flatten()
+                    .filter_map(|l| Some(l[key].as_str()?.to_string()))
+                    .collect()
+            };
             (gone.untagged, gone.deleted) = (all("Untagged"), all("Deleted"));
         }
         None if force || names("RepoTags").len() <= 1 => {
@@ -441,23 +599,37 @@ pub(super) fn remove(name: &str, force: bool, prune: bool, engine: &Engine, host
     Ok(gone)
 }
 
-/// Fails a plan, as Docker would fail the apply, if a container that the plan has not touched uses the image whose last tag is to be
-/// removed.
-fn require_unused(name: &str, image: &Json, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
+/// Fails a plan, as Docker would fail the apply, if a container that the plan has not touched uses
+/// the image whose last tag is to be removed.
+fn require_unused(
+    name: &str,
+    image: &Json,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     let planned = host.foreseen("container");
     let listed = host.ask_engine(engine, "/containers/json?all=1")?.unwrap_or_default();
-    let using = listed.as_array().into_iter().flatten().filter(|container| container["ImageID"] == image["Id"]);
-    let names = using.filter_map(|container| container["Names"][0].as_str()).map(|name| name.trim_start_matches('/'));
+    let using = listed
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter(|container| container["ImageID"] == image["Id"]);
+    let names = using
+        .filter_map(|container| container["Names"][0].as_str())
+        .map(|name| name.trim_start_matches('/'));
     match names.into_iter().find(|name| !planned.iter().any(|(other, _)| other == name)) {
         Some(container) => {
-            let failure = Failure::new(format!("Error removing image {name}: the container {container} has it"));
+            let failure = Failure::new(format!(
+                "Error removing image {name}: the container {container} has it"
+            ));
             Err(host.premature(failure.hint("remove the container first")))
         }
         None => Ok(()),
     }
 }
 
-/// Gives a local image further tags, for `docker_image_tag`. Returns the image and the tags that changed.
+/// Gives a local image further tags, for `docker_image_tag`. Returns the image and the tags that
+/// changed.
 pub(super) fn tag_all(
     name: &str,
     others: &[String],
@@ -484,23 +656,34 @@ mod tests {
 
     #[test]
     fn builds_as_the_engine_takes_them() {
-        let of = |json: Json| query(Value::from_json(&json).as_map().unwrap(), "app:1").map_err(|_| ());
+        let of =
+            |json: Json| query(Value::from_json(&json).as_map().unwrap(), "app:1").map_err(|_| ());
         assert_eq!(of(json!({"path": "/x"})).unwrap(), "t=app%3A1&rm=true&nocache=false");
         assert_eq!(
             of(json!({"path": "/x", "args": {"A": 1}, "container_limits": {"memory": "1M"}, "pull": "yes"})).unwrap(),
             "t=app%3A1&rm=true&nocache=false&pull=1&buildargs=%7B%22A%22%3A%221%22%7D&memory=1048576"
         );
-        let hosts = of(json!({"path": "/x", "etc_hosts": {"one": "10.0.0.1", "two": "10.0.0.2"}})).unwrap();
+        let hosts =
+            of(json!({"path": "/x", "etc_hosts": {"one": "10.0.0.1", "two": "10.0.0.2"}})).unwrap();
         assert!(hosts.ends_with("&extrahosts=one%3A10.0.0.1&extrahosts=two%3A10.0.0.2"), "{hosts}");
     }
 
     #[test]
     fn what_an_archive_holds() {
         let manifest = r#"[{"Config":"blobs/sha256/abc","RepoTags":["app:1"]},{"Config":"def.json","RepoTags":null}]"#;
-        let tar = crate::tests::bench::tarball(&[("other", "x", 0o644), ("manifest.json", manifest, 0o644)]);
-        assert_eq!(archive_contents(&tar), (vec!["abc".into(), "def".into()], vec!["app:1".into()]));
+        let tar = crate::tests::bench::tarball(&[
+            ("other", "x", 0o644),
+            ("manifest.json", manifest, 0o644),
+        ]);
+        assert_eq!(
+            archive_contents(&tar),
+            (vec!["abc".into(), "def".into()], vec!["app:1".into()])
+        );
         let index = r#"{"schemaVersion":2,"manifests":[{"digest":"sha256:123"}]}"#;
-        let tar = crate::tests::bench::tarball(&[("index.json", index, 0o644), ("manifest.json", manifest, 0o644)]);
+        let tar = crate::tests::bench::tarball(&[
+            ("index.json", index, 0o644),
+            ("manifest.json", manifest, 0o644),
+        ]);
         assert_eq!(archive_contents(&tar).0, ["123", "abc", "def"]);
         assert_eq!(archive_contents(b"no archive"), (vec![], vec![]));
     }

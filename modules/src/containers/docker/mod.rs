@@ -47,19 +47,26 @@ pub struct Connection {
 }
 
 impl Connection {
-    /// Resolves the Docker daemon's address and TLS settings from the task, then the environment and the Docker context, as Docker's CLI
-    /// does.
+    /// Resolves the Docker daemon's address and TLS settings from the task, then the environment
+    /// and the Docker context, as Docker's CLI does.
     pub fn engine(self, host: &Host) -> Result<Engine, ModuleError> {
-        let truth =
-            |name: &str| host.variable(name).is_some_and(|v| !matches!(v.to_lowercase().as_str(), "" | "0" | "no" | "false" | "off"));
+        let truth = |name: &str| {
+            host.variable(name).is_some_and(|v| {
+                !matches!(v.to_lowercase().as_str(), "" | "0" | "no" | "false" | "off")
+            })
+        };
         let set = |name: &str| host.variable(name).filter(|v| !v.is_empty());
         let address = self.docker_host.or_else(|| set("DOCKER_HOST"));
         let is_named = address.is_some();
         let address = address.unwrap_or_else(|| "unix:///var/run/docker.sock".into());
         let folder = set("DOCKER_CERT_PATH").map(PathBuf::from);
         let beneath = |name: &str| folder.as_ref().map(|f| f.join(name));
-        let version = self.api_version.or_else(|| host.variable("DOCKER_API_VERSION")).filter(|v| v != "auto" && !v.is_empty());
-        let timeout = self.timeout.or_else(|| host.variable("DOCKER_TIMEOUT")?.parse().ok()).unwrap_or(60);
+        let version = self
+            .api_version
+            .or_else(|| host.variable("DOCKER_API_VERSION"))
+            .filter(|v| v != "auto" && !v.is_empty());
+        let timeout =
+            self.timeout.or_else(|| host.variable("DOCKER_TIMEOUT")?.parse().ok()).unwrap_or(60);
         let engine = Engine {
             version,
             timeout: Duration::from_secs(timeout),
@@ -78,11 +85,15 @@ impl Connection {
     }
 }
 
-/// Returns the minor version of the Docker API in use, e.g. 41 for `1.41`, on which the form of some responses depends; 0 if unknown.
+/// Returns the minor version of the Docker API in use, e.g. 41 for `1.41`, on which the form of
+/// some responses depends; 0 if unknown.
 pub(crate) fn api_minor(engine: &Engine, host: &mut Host) -> Result<u32, ModuleError> {
     let version = match &engine.version {
         Some(version) => version.clone(),
-        None => host.ask_engine(engine, "/version")?.unwrap_or_default()["ApiVersion"].as_str().unwrap_or_default().to_string(),
+        None => host.ask_engine(engine, "/version")?.unwrap_or_default()["ApiVersion"]
+            .as_str()
+            .unwrap_or_default()
+            .to_string(),
     };
     Ok(version.split_once('.').and_then(|(_, minor)| minor.parse().ok()).unwrap_or(0))
 }
@@ -90,11 +101,19 @@ pub(crate) fn api_minor(engine: &Engine, host: &mut Host) -> Result<u32, ModuleE
 /// Parses a size such as `512M` into bytes. The units `B`, `K`, `M`, `G`, `T` and `P` are powers
 /// of 1024. `option` is for the error message.
 pub(crate) fn bytes(option: &str, text: &str) -> Result<i64, ModuleError> {
-    let wrong = || ModuleError::failed(format!("Failed to convert {option} to bytes: {text:?} is not a size such as 512M"));
+    let wrong = || {
+        ModuleError::failed(format!(
+            "Failed to convert {option} to bytes: {text:?} is not a size such as 512M"
+        ))
+    };
     let upper = text.trim().to_uppercase();
     let digits = upper.trim_end_matches(|c: char| c.is_ascii_alphabetic());
     let unit = upper[digits.len()..].trim_end_matches('B').trim_end_matches('I');
-    let power = if unit.is_empty() { 0 } else { "KMGTP".find(unit).filter(|_| unit.len() == 1).ok_or_else(wrong)? as i32 + 1 };
+    let power = if unit.is_empty() {
+        0
+    } else {
+        "KMGTP".find(unit).filter(|_| unit.len() == 1).ok_or_else(wrong)? as i32 + 1
+    };
     let number: f64 = digits.trim().parse().map_err(|_| wrong())?;
     Ok((number * 1024f64.powi(power)) as i64)
 }
@@ -119,7 +138,11 @@ pub(crate) fn short_id(id: &str) -> &str {
 
 /// Parses a duration such as `1m30s` into nanoseconds.
 pub(crate) fn nanoseconds(option: &str, text: &str) -> Result<i64, ModuleError> {
-    let wrong = || ModuleError::failed(format!("Invalid time format in {option}: {text:?} is not a time such as 1m30s"));
+    let wrong = || {
+        ModuleError::failed(format!(
+            "Invalid time format in {option}: {text:?} is not a time such as 1m30s"
+        ))
+    };
     let (mut total, mut rest) = (0i64, text.trim());
     if rest.is_empty() {
         return Err(wrong());
@@ -127,7 +150,9 @@ pub(crate) fn nanoseconds(option: &str, text: &str) -> Result<i64, ModuleError> 
     while !rest.is_empty() {
         let end = rest.find(|c: char| !c.is_ascii_digit() && c != '.').ok_or_else(wrong)?;
         let number: f64 = rest[..end].parse().map_err(|_| wrong())?;
-        let word = rest[end..].find(|c: char| c.is_ascii_digit()).map_or(&rest[end..], |n| &rest[end..end + n]);
+        let word = rest[end..]
+            .find(|c: char| c.is_ascii_digit())
+            .map_or(&rest[end..], |n| &rest[end..end + n]);
         let unit = match word {
             "us" => 1e3,
             "ms" => 1e6,
@@ -142,7 +167,8 @@ pub(crate) fn nanoseconds(option: &str, text: &str) -> Result<i64, ModuleError> 
     Ok(total)
 }
 
-/// Converts a value to a string for Docker, revealing secrets: booleans become `true` or `false`, null becomes empty.
+/// Converts a value to a string for Docker, revealing secrets: booleans become `true` or `false`,
+/// null becomes empty.
 pub(crate) fn text(value: &Value) -> String {
     match value.reveal() {
         Value::Bool(b) => if *b { "true" } else { "false" }.to_string(),
@@ -151,7 +177,8 @@ pub(crate) fn text(value: &Value) -> String {
     }
 }
 
-/// Returns `env` as pairs of name and value. Fails on values that are not strings, as Ansible does, since YAML may have misread them.
+/// Returns `env` as pairs of name and value. Fails on values that are not strings, as Ansible does,
+/// since YAML may have misread them.
 pub(crate) fn environment(given: &Map) -> Result<Vec<(String, String)>, ModuleError> {
     let pairs = given.iter().map(|(name, value)| match value.reveal() {
         Value::Str(text) => Ok((name.to_string(), text.to_string())),
@@ -184,12 +211,20 @@ pub(crate) fn value(json: &Json) -> Value {
     Value::from_json(json)
 }
 
-/// Converts JSON to a value, marking the fields with these names as secret in nested objects too (not within arrays).
+/// Converts JSON to a value, marking the fields with these names as secret in nested objects too
+/// (not within arrays).
 pub(crate) fn veiled(json: &Json, names: &[&str]) -> Value {
     match json {
         Json::Object(map) => Value::map(map.iter().map(|(key, inner)| {
             let shown = veiled(inner, names);
-            (key, if names.contains(&key.as_str()) && !inner.is_null() { shown.into_secret() } else { shown })
+            (
+                key,
+                if names.contains(&key.as_str()) && !inner.is_null() {
+                    shown.into_secret()
+                } else {
+                    shown
+                },
+            )
         })),
         other => value(other),
     }
@@ -223,12 +258,24 @@ mod tests {
 
     #[test]
     fn sizes_and_times() {
-        for (text, size) in [("512", 512), ("1K", 1024), ("1kb", 1024), ("1.5G", 1_610_612_736), ("4MiB", 4 << 20), ("0", 0)] {
+        for (text, size) in [
+            ("512", 512),
+            ("1K", 1024),
+            ("1kb", 1024),
+            ("1.5G", 1_610_612_736),
+            ("4MiB", 4 << 20),
+            ("0", 0),
+        ] {
             assert_eq!(bytes("memory", text).unwrap(), size, "{text}");
         }
         assert_eq!([512, 2_500_000, 123_456_789].map(size), ["512 B", "2.5 MB", "123 MB"]);
         assert!(bytes("memory", "much").is_err() && bytes("memory", "1X").is_err());
-        for (text, time) in [("1m30s", 90_000_000_000), ("5h", 18_000_000_000_000), ("10ms", 10_000_000), ("7us", 7000)] {
+        for (text, time) in [
+            ("1m30s", 90_000_000_000),
+            ("5h", 18_000_000_000_000),
+            ("10ms", 10_000_000),
+            ("7us", 7000),
+        ] {
             assert_eq!(nanoseconds("interval", text).unwrap(), time, "{text}");
         }
         assert!(nanoseconds("interval", "30").is_err() && nanoseconds("interval", "").is_err());
@@ -238,18 +285,32 @@ mod tests {
     fn an_engine_by_the_name_of_its_context() {
         let mut bench = crate::tests::bench::Bench::new();
         let id = host::formats::digest::hex("sha256", b"far").unwrap();
-        bench.write(&format!("contexts/meta/{id}/meta.json"), r#"{"Name": "far", "Endpoints": {"docker": {"Host": "tcp://far:2376"}}}"#);
+        bench.write(
+            &format!("contexts/meta/{id}/meta.json"),
+            r#"{"Name": "far", "Endpoints": {"docker": {"Host": "tcp://far:2376"}}}"#,
+        );
         bench.write(&format!("contexts/tls/{id}/docker/ca.pem"), "");
         let config = bench.path("").display().to_string();
         let mut engine = |context: &str, address: &str| {
-            let environment = [("DOCKER_CONFIG", config.as_str()), ("DOCKER_CONTEXT", context), ("DOCKER_HOST", address)];
-            bench.host.begin(true, environment.map(|(name, value)| (name.to_string(), value.to_string())).to_vec());
-            Connection::default().engine(&bench.host).map(|engine| (engine.address, engine.validate_certs))
+            let environment = [
+                ("DOCKER_CONFIG", config.as_str()),
+                ("DOCKER_CONTEXT", context),
+                ("DOCKER_HOST", address),
+            ];
+            bench.host.begin(
+                true,
+                environment.map(|(name, value)| (name.to_string(), value.to_string())).to_vec(),
+            );
+            Connection::default()
+                .engine(&bench.host)
+                .map(|engine| (engine.address, engine.validate_certs))
         };
         assert_eq!(engine("far", "").unwrap(), ("tcp://far:2376".to_string(), true));
         assert_eq!(engine("far", "tcp://near:1").unwrap(), ("tcp://near:1".to_string(), false));
         assert_eq!(engine("default", "").unwrap().0, "unix:///var/run/docker.sock");
-        assert!(matches!(engine("gone", ""), Err(ModuleError::Failed(failure)) if failure.message.contains("\"gone\"")));
+        assert!(
+            matches!(engine("gone", ""), Err(ModuleError::Failed(failure)) if failure.message.contains("\"gone\""))
+        );
     }
 
     #[test]

@@ -93,18 +93,27 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         None => host.ask_engine(&engine, &path)?.unwrap_or_default(),
     };
     let old = running_containers(&there);
-    let is = |(id, name): &(String, String), wanted: &str| name == wanted || id == wanted || wanted.len() >= 12 && id.starts_with(wanted);
+    let is = |(id, name): &(String, String), wanted: &str| {
+        name == wanted || id == wanted || wanted.len() >= 12 && id.starts_with(wanted)
+    };
     let leave = |host: &mut Host, who: &str| disconnect(&args.name, who, &engine, host);
     let remove = |host: &mut Host| {
         for (_, name) in &old {
             leave(host, name)?;
         }
         let answer = host.tell_engine(&engine, &Call::new("DELETE", path.as_str()))?;
-        answer.map(|a| a.require(&format!("cannot remove the network {}", args.name))).transpose().map(|_| ())
+        answer
+            .map(|a| a.require(&format!("cannot remove the network {}", args.name)))
+            .transpose()
+            .map(|_| ())
     };
     if args.state == State::Absent {
         if !there.is_null() {
-            let change = Change::new(Action::Delete, "network", args.name.as_str()).field("driver", value(&there["Driver"]), Value::Null);
+            let change = Change::new(Action::Delete, "network", args.name.as_str()).field(
+                "driver",
+                value(&there["Driver"]),
+                Value::Null,
+            );
             host.make_so(change, Value::Null, remove)?;
         }
         return Ok(Outcome::new().with("network", Value::map::<&str>([])));
@@ -115,30 +124,49 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let anew = !there.is_null() && (args.force || !differing.is_empty());
     let members = if anew { members(&there, &engine, host)? } else { Vec::new() };
     // Include stopped containers, which could no longer start after the network is recreated.
-    let old: Vec<(String, String)> = if anew { members.iter().map(|m| (m.id.clone(), m.name.clone())).collect() } else { old.clone() };
+    let old: Vec<(String, String)> = if anew {
+        members.iter().map(|m| (m.id.clone(), m.name.clone())).collect()
+    } else {
+        old.clone()
+    };
     if anew {
         keep(args, &mut body, &there);
     }
-    let staying: Vec<&(String, String)> = if anew || there.is_null() { Vec::new() } else { old.iter().collect() };
+    let staying: Vec<&(String, String)> =
+        if anew || there.is_null() { Vec::new() } else { old.iter().collect() };
     let mut joining = Vec::new();
     for name in args.connected.iter().filter(|name| !staying.iter().any(|m| is(m, name))) {
         if container_exists(name, &engine, host)? {
             joining.push(name);
         } else {
-            host.warn(format!("there is no container {name} that could join the network {}", args.name));
+            host.warn(format!(
+                "there is no container {name} that could join the network {}",
+                args.name
+            ));
         }
     }
     // Reconnect the containers of a recreated network, unless the task lists its members
     // exhaustively.
-    let kept = |m: &&(String, String)| anew && (args.connected.is_empty() || args.appends) && !joining.iter().any(|name| is(m, name));
+    let kept = |m: &&(String, String)| {
+        anew && (args.connected.is_empty() || args.appends)
+            && !joining.iter().any(|name| is(m, name))
+    };
     let rejoining: Vec<&String> = old.iter().filter(kept).map(|(_, name)| name).collect();
     joining.extend(rejoining);
     let leaving: Vec<&String> = staying
         .iter()
-        .filter(|m| !args.appends && !args.connected.is_empty() && !args.connected.iter().any(|name| is(m, name)))
+        .filter(|m| {
+            !args.appends
+                && !args.connected.is_empty()
+                && !args.connected.iter().any(|name| is(m, name))
+        })
         .map(|(_, name)| name)
         .collect();
-    let mut change = Change::new(if there.is_null() { Action::Create } else { Action::Update }, "network", args.name.as_str());
+    let mut change = Change::new(
+        if there.is_null() { Action::Create } else { Action::Update },
+        "network",
+        args.name.as_str(),
+    );
     if there.is_null() {
         change = change.field("driver", Value::Null, args.driver.as_str());
         for (name, given) in [("driver_options", &args.driver_options), ("labels", &args.labels)] {
@@ -162,7 +190,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     if !joining.is_empty() || !leaving.is_empty() {
         let names: Vec<String> = old.iter().map(|(_, name)| name.clone()).collect();
-        let mut after: Vec<String> = staying.iter().map(|(_, name)| name.clone()).filter(|name| !leaving.contains(&name)).collect();
+        let mut after: Vec<String> = staying
+            .iter()
+            .map(|(_, name)| name.clone())
+            .filter(|name| !leaving.contains(&name))
+            .collect();
         after.extend(joining.iter().map(|name| name.to_string()));
         change = change.field("connected", names, after);
     }
@@ -173,8 +205,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 let joining: Vec<(&str, Json)> = joining
                     .iter()
                     .map(|name| {
-                        let member = members.iter().find(|member| is(&(member.id.clone(), member.name.clone()), name));
-                        (name.as_str(), member.map_or_else(|| json!({}), |member| member.fitting(&body)))
+                        let member = members
+                            .iter()
+                            .find(|member| is(&(member.id.clone(), member.name.clone()), name));
+                        (
+                            name.as_str(),
+                            member.map_or_else(|| json!({}), |member| member.fitting(&body)),
+                        )
                     })
                     .collect();
                 return replace(&there, &members, &body, &joining, &engine, host);
@@ -205,7 +242,9 @@ fn running_containers(network: &Json) -> Vec<(String, String)> {
 fn container_exists(name: &str, engine: &Engine, host: &mut Host) -> Result<bool, ModuleError> {
     match host.remembered("container", name) {
         Some(known) => Ok(known != Value::Null),
-        None => Ok(host.ask_engine(engine, &format!("/containers/{}/json", escaped(name)))?.is_some()),
+        None => {
+            Ok(host.ask_engine(engine, &format!("/containers/{}/json", escaped(name)))?.is_some())
+        }
     }
 }
 
@@ -288,7 +327,8 @@ fn is_cidr(text: &str) -> bool {
     bits.parse::<u8>().is_ok_and(|bits| bits <= most)
 }
 
-/// Returns the options in which the network differs from the task, as tuples of name, current and wanted value.
+/// Returns the options in which the network differs from the task, as tuples of name, current and
+/// wanted value.
 fn differing(args: &Args, body: &Json, there: &Json) -> Vec<(&'static str, Json, Json)> {
     let mut out = Vec::new();
     let mut look = |option, path: &str, shape| {
@@ -324,9 +364,19 @@ fn shape_strictness(shape: Shape) -> Strictness {
 
 /// Predicts the network's inspection data after this task, for later tasks of a plan. `anew` is
 /// true if it is recreated.
-fn planned(body: &Json, there: &Json, joining: &[&String], leaving: &[&String], anew: bool) -> Json {
+fn planned(
+    body: &Json,
+    there: &Json,
+    joining: &[&String],
+    leaving: &[&String],
+    anew: bool,
+) -> Json {
     let mut planned = if there.is_null() || anew { body.clone() } else { there.clone() };
-    let mut members = if anew { serde_json::Map::new() } else { planned["Containers"].as_object().cloned().unwrap_or_default() };
+    let mut members = if anew {
+        serde_json::Map::new()
+    } else {
+        planned["Containers"].as_object().cloned().unwrap_or_default()
+    };
     members.retain(|_, c| !leaving.iter().any(|name| c["Name"] == **name));
     for name in joining {
         members.insert(name.to_string(), json!({"Name": name}));
@@ -354,10 +404,19 @@ mod tests {
         };
         assert_eq!(of(json!({"name": "n"})), [""; 0]);
         assert_eq!(of(json!({"name": "n", "driver_options": {"a": 1}})), [""; 0]);
-        assert_eq!(of(json!({"name": "n", "driver_options": {"a": 2}, "internal": true})), ["driver_options", "internal"]);
+        assert_eq!(
+            of(json!({"name": "n", "driver_options": {"a": 2}, "internal": true})),
+            ["driver_options", "internal"]
+        );
         assert_eq!(of(json!({"name": "n", "ipam_config": [{"subnet": "10.0.0.0/24"}]})), [""; 0]);
-        assert_eq!(of(json!({"name": "n", "ipam_config": [{"subnet": "10.1.0.0/24"}]})), ["ipam_config"]);
-        assert_eq!(of(json!({"name": "n", "driver": "overlay", "labels": {"x": true}})), ["driver", "labels"]);
+        assert_eq!(
+            of(json!({"name": "n", "ipam_config": [{"subnet": "10.1.0.0/24"}]})),
+            ["ipam_config"]
+        );
+        assert_eq!(
+            of(json!({"name": "n", "driver": "overlay", "labels": {"x": true}})),
+            ["driver", "labels"]
+        );
         let given = json!({"name": "n", "ipam_config": [{"subnett": "x"}]});
         assert!(Args::parse("docker_network", Value::from_json(&given).as_map().unwrap()).is_err());
     }

@@ -58,10 +58,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
     let minor = api_minor(&engine, host)?;
     let (east, _) = host.time_zone();
-    let read = |option: &str, given: &Option<Map>, known: &[&str]| Filters::read(option, given.as_ref(), known, east);
-    let of_containers = read("containers_filters", &args.containers_filters, &["until", "label", "label!"])?;
-    let of_images = read("images_filters", &args.images_filters, &["dangling", "until", "label", "label!"])?;
-    let of_networks = read("networks_filters", &args.networks_filters, &["until", "label", "label!"])?;
+    let read = |option: &str, given: &Option<Map>, known: &[&str]| {
+        Filters::read(option, given.as_ref(), known, east)
+    };
+    let of_containers =
+        read("containers_filters", &args.containers_filters, &["until", "label", "label!"])?;
+    let of_images =
+        read("images_filters", &args.images_filters, &["dangling", "until", "label", "label!"])?;
+    let of_networks =
+        read("networks_filters", &args.networks_filters, &["until", "label", "label!"])?;
     let of_volumes = read("volumes_filters", &args.volumes_filters, &["all", "label", "label!"])?;
     let sizes = Sizes::ask(minor, &engine, host)?;
     let mut outcome = Outcome::new();
@@ -71,15 +76,24 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         outcome = remove("container", spare, &engine, host)?.tell(outcome, true);
     }
     if args.images {
-        let spare = unused::images(&Containers::list(&engine, host)?, &of_images, &sizes, &engine, host)?;
+        let spare =
+            unused::images(&Containers::list(&engine, host)?, &of_images, &sizes, &engine, host)?;
         outcome = remove("image", spare, &engine, host)?.tell(outcome, true);
     }
     if args.networks {
-        let spare = unused::networks(&Containers::list(&engine, host)?, &of_networks, &engine, host)?;
+        let spare =
+            unused::networks(&Containers::list(&engine, host)?, &of_networks, &engine, host)?;
         outcome = remove("network", spare, &engine, host)?.tell(outcome, false);
     }
     if args.volumes {
-        let spare = unused::volumes(&Containers::list(&engine, host)?, &of_volumes, &sizes, minor, &engine, host)?;
+        let spare = unused::volumes(
+            &Containers::list(&engine, host)?,
+            &of_volumes,
+            &sizes,
+            minor,
+            &engine,
+            host,
+        )?;
         outcome = remove("volume", spare, &engine, host)?.tell(outcome, true);
     }
     if args.builder_cache {
@@ -106,16 +120,24 @@ impl Removed {
 
 /// Deletes these unused objects, recording a change for each, and returns what was removed. An
 /// object that has since come into use is skipped with a warning.
-fn remove(kind: &'static str, spare: Vec<Spare>, engine: &Engine, host: &mut Host) -> Result<Removed, ModuleError> {
+fn remove(
+    kind: &'static str,
+    spare: Vec<Spare>,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<Removed, ModuleError> {
     let mut gone = Removed { kind, shown: Vec::new(), size: 0 };
     for one in spare {
         let room = one.size.map_or(Value::str("present"), |bytes| Value::from(size(bytes)));
         let field = if one.size.is_some() { "size" } else { "state" };
-        let change = Change::new(Action::Delete, kind, one.name.as_str()).field(field, room, Value::Null);
+        let change =
+            Change::new(Action::Delete, kind, one.name.as_str()).field(field, room, Value::Null);
         let mut taken = None;
         host.make_so(change, Value::Null, |host| {
             for path in &one.paths {
-                let answer = host.tell_engine(engine, &Call::new("DELETE", path.as_str()))?.unwrap_or_default();
+                let answer = host
+                    .tell_engine(engine, &Call::new("DELETE", path.as_str()))?
+                    .unwrap_or_default();
                 if answer.status == 409 {
                     taken = Some(answer.message());
                     return Ok(());
@@ -139,10 +161,20 @@ fn remove(kind: &'static str, spare: Vec<Spare>, engine: &Engine, host: &mut Hos
     Ok(gone)
 }
 
-/// Prunes the build cache and adds the return values to `outcome`. The change shows only its size, `unused` bytes, as its many records have
-/// no names.
-fn builder_cache(args: &Args, unused: i64, minor: u32, engine: &Engine, host: &mut Host, outcome: Outcome) -> Result<Outcome, ModuleError> {
-    let mut path = format!("/build/prune?filters={}", escaped(&filtered(args.builder_cache_filters.as_ref()).to_string()));
+/// Prunes the build cache and adds the return values to `outcome`. The change shows only its size,
+/// `unused` bytes, as its many records have no names.
+fn builder_cache(
+    args: &Args,
+    unused: i64,
+    minor: u32,
+    engine: &Engine,
+    host: &mut Host,
+    outcome: Outcome,
+) -> Result<Outcome, ModuleError> {
+    let mut path = format!(
+        "/build/prune?filters={}",
+        escaped(&filtered(args.builder_cache_filters.as_ref()).to_string())
+    );
     if args.builder_cache_all {
         path += "&all=true";
     }
@@ -150,10 +182,14 @@ fn builder_cache(args: &Args, unused: i64, minor: u32, engine: &Engine, host: &m
         let name = if minor >= 48 { "reserved-space" } else { "keep-storage" };
         path += &format!("&{name}={}", bytes("builder_cache_keep_storage", keep)?);
     }
-    let call = Call { patience: Some(engine.timeout.max(Duration::from_secs(600))), ..Call::new("POST", path) };
+    let call = Call {
+        patience: Some(engine.timeout.max(Duration::from_secs(600))),
+        ..Call::new("POST", path)
+    };
     let partly = args.builder_cache_filters.is_some() || args.builder_cache_keep_storage.is_some();
     let room = format!("{}{}", if partly { "up to " } else { "" }, size(unused));
-    let change = Change::new(Action::Run, "command", "prune build cache").field("size", room, Value::Null);
+    let change =
+        Change::new(Action::Run, "command", "prune build cache").field("size", room, Value::Null);
     let Some(answer) = host.tell_engine(engine, &call)? else {
         if unused > 0 || args.builder_cache_all {
             host.record(change);
@@ -162,7 +198,9 @@ fn builder_cache(args: &Args, unused: i64, minor: u32, engine: &Engine, host: &m
     };
     let said = answer.require("cannot prune build cache")?.json();
     let list = |json: &Json| if json.is_null() { Value::list([]) } else { value(json) };
-    if said["CachesDeleted"].as_array().is_some_and(|l| !l.is_empty()) || said["SpaceReclaimed"].as_i64().unwrap_or(0) > 0 {
+    if said["CachesDeleted"].as_array().is_some_and(|l| !l.is_empty())
+        || said["SpaceReclaimed"].as_i64().unwrap_or(0) > 0
+    {
         host.record(change);
     }
     Ok(outcome
@@ -186,15 +224,27 @@ mod tests {
             ("/containers/json?all=1", "200 OK", containers),
             ("/system/df", "200 OK", usage),
             ("/volumes", "200 OK", r#"{"Volumes": [{"Name": "sales"}, {"Name": "pages"}]}"#),
-            ("/images/json", "200 OK", r#"[{"Id": "i1", "RepoTags": ["box:1"]}, {"Id": "i2", "RepoTags": ["box:2"]}]"#),
+            (
+                "/images/json",
+                "200 OK",
+                r#"[{"Id": "i1", "RepoTags": ["box:1"]}, {"Id": "i2", "RepoTags": ["box:2"]}]"#,
+            ),
         ]);
         let mut bench = Bench::new();
-        let args =
-            json!({"containers": true, "volumes": true, "images": true, "images_filters": {"dangling": false}, "docker_host": server.url});
+        let args = json!({"containers": true, "volumes": true, "images": true, "images_filters": {"dangling": false}, "docker_host": server.url});
         let plan = bench.run(false, &MODULE, args);
-        let told: Vec<String> =
-            plan.changes.iter().map(|change| format!("{} {} {}", change.kind, change.name, change.fields[0].before)).collect();
-        assert_eq!(told, ["container nightly present", "image box:1 present", "volume sales 2.5 MB"]);
-        assert!(server.seen().iter().all(|request| request.starts_with("GET ")), "a plan only asks");
+        let told: Vec<String> = plan
+            .changes
+            .iter()
+            .map(|change| format!("{} {} {}", change.kind, change.name, change.fields[0].before))
+            .collect();
+        assert_eq!(
+            told,
+            ["container nightly present", "image box:1 present", "volume sales 2.5 MB"]
+        );
+        assert!(
+            server.seen().iter().all(|request| request.starts_with("GET ")),
+            "a plan only asks"
+        );
     }
 }

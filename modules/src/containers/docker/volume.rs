@@ -47,16 +47,24 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let remove = |host: &mut Host| {
         let answer = host.tell_engine(&engine, &Call::new("DELETE", path.as_str()))?;
-        answer.map(|a| a.require(&format!("cannot remove the volume {name}"))).transpose().map(|_| ())
+        answer
+            .map(|a| a.require(&format!("cannot remove the volume {name}")))
+            .transpose()
+            .map(|_| ())
     };
     if args.state == State::Absent {
         if !there.is_null() {
-            let change = Change::new(Action::Delete, "volume", name).field("driver", value(&there["Driver"]), Value::Null);
+            let change = Change::new(Action::Delete, "volume", name).field(
+                "driver",
+                value(&there["Driver"]),
+                Value::Null,
+            );
             host.make_so(change, Value::Null, remove)?;
         }
         return Ok(Outcome::new().with("volume", Value::map::<&str>([])));
     }
-    let mut body = json!({"Name": name, "Driver": args.driver, "DriverOpts": texts(&args.driver_options)});
+    let mut body =
+        json!({"Name": name, "Driver": args.driver, "DriverOpts": texts(&args.driver_options)});
     if let Some(labels) = &args.labels {
         body["Labels"] = texts(labels);
     }
@@ -68,7 +76,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Recreate::OptionsChanged => !differing.is_empty(),
         };
     if there.is_null() || anew {
-        let mut change = Change::new(if anew { Action::Update } else { Action::Create }, "volume", name);
+        let mut change =
+            Change::new(if anew { Action::Update } else { Action::Create }, "volume", name);
         if anew {
             for (option, before, after) in &differing {
                 change = change.field(option, value(before), value(after));
@@ -124,7 +133,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut outcome = Outcome::new().with("volume", value(&volume));
     if !differing.is_empty() && !anew {
         let names: Vec<&str> = differing.iter().map(|d| d.0).collect();
-        outcome = outcome.warn(format!("the volume {name} stays as it is, though it differs in {}: see `recreate`", names.join(", ")));
+        outcome = outcome.warn(format!(
+            "the volume {name} stays as it is, though it differs in {}: see `recreate`",
+            names.join(", ")
+        ));
     }
     Ok(outcome)
 }
@@ -132,7 +144,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Creates a volume from this request body.
 fn create_volume(body: &Json, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
     let answer = host.tell_engine(engine, &Call::post("/volumes/create", body))?;
-    answer.map(|a| a.require(&format!("cannot make the volume {}", body["Name"].as_str().unwrap_or_default()))).transpose().map(|_| ())
+    answer
+        .map(|a| {
+            a.require(&format!(
+                "cannot make the volume {}",
+                body["Name"].as_str().unwrap_or_default()
+            ))
+        })
+        .transpose()
+        .map(|_| ())
 }
 
 /// Returns a copy of the request body with another `Name`.
@@ -142,7 +162,8 @@ fn with_name(body: &Json, name: &str) -> Json {
     body
 }
 
-/// Returns the options in which the volume differs from the task, as tuples of name, current and wanted value.
+/// Returns the options in which the volume differs from the task, as tuples of name, current and
+/// wanted value.
 fn differing(body: &Json, there: &Json) -> Vec<(&'static str, Json, Json)> {
     let looks = [
         ("driver", "Driver", "Driver", Shape::Value),
@@ -150,7 +171,8 @@ fn differing(body: &Json, there: &Json) -> Vec<(&'static str, Json, Json)> {
         ("labels", "Labels", "Labels", Shape::Dict),
     ];
     let all = looks.into_iter().filter(|(_, key, other, shape)| {
-        let strictness = if *shape == Shape::Value { Strictness::Strict } else { Strictness::AllowMorePresent };
+        let strictness =
+            if *shape == Shape::Value { Strictness::Strict } else { Strictness::AllowMorePresent };
         !body[*key].is_null() && !satisfies(*shape, strictness, &body[*key], &there[*other])
     });
     all.map(|(option, key, other, _)| (option, there[other].clone(), body[key].clone())).collect()

@@ -117,9 +117,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(ModuleError::failed("parameters are mutually exclusive: history_max|replace"));
     }
     if args.release_state == State::Present && args.chart_ref.is_none() {
-        return Err(ModuleError::failed("release_state is present but all of the following are missing: chart_ref"));
+        return Err(ModuleError::failed(
+            "release_state is present but all of the following are missing: chart_ref",
+        ));
     }
-    let helm = Helm::new(host, args.binary_path.as_ref())?.with("--namespace", Some(args.release_namespace.clone()));
+    let helm = Helm::new(host, args.binary_path.as_ref())?
+        .with("--namespace", Some(args.release_namespace.clone()));
     let cluster = Given {
         host: args.host.as_deref(),
         api_key: args.api_key.as_deref(),
@@ -155,10 +158,17 @@ fn converge_release(args: &Args, host: &mut Host, helm: &Helm) -> Result<Outcome
     let action = if matches!(before, Value::Null) { Action::Create } else { Action::Update };
     let mut change = Change::new(action, KIND, name);
     for field in ["chart", "values", "status"] {
-        let (old, new) = (before.get(field).cloned().unwrap_or_default(), after.get(field).cloned().unwrap_or_default());
+        let (old, new) = (
+            before.get(field).cloned().unwrap_or_default(),
+            after.get(field).cloned().unwrap_or_default(),
+        );
         if old != new {
             change = if field == "values" {
-                change.field(field, secret_if_given_secret(args, old), secret_if_given_secret(args, new))
+                change.field(
+                    field,
+                    secret_if_given_secret(args, old),
+                    secret_if_given_secret(args, new),
+                )
             } else {
                 change.field(field, old, new)
             };
@@ -173,7 +183,13 @@ fn converge_release(args: &Args, host: &mut Host, helm: &Helm) -> Result<Outcome
     Ok(told(outcome, &command, output))
 }
 
-fn uninstall(args: &Args, host: &mut Host, helm: &Helm, name: &str, before: &Value) -> Result<Outcome, ModuleError> {
+fn uninstall(
+    args: &Args,
+    host: &mut Host,
+    helm: &Helm,
+    name: &str,
+    before: &Value,
+) -> Result<Outcome, ModuleError> {
     let remembered = before.get("status") == Some(&Value::str("uninstalled"));
     if matches!(before, Value::Null) || remembered && !args.purge {
         return Ok(Outcome::new());
@@ -182,7 +198,13 @@ fn uninstall(args: &Args, host: &mut Host, helm: &Helm, name: &str, before: &Val
     words.extend((!args.purge).then(|| "--keep-history".into()));
     words.extend(args.disable_hook.then(|| "--no-hooks".into()));
     words.extend(args.wait.then(|| "--wait".into()));
-    words.extend(args.wait_timeout.iter().chain(&args.timeout).take(1).flat_map(|time| ["--timeout".into(), time.clone()]));
+    words.extend(
+        args.wait_timeout
+            .iter()
+            .chain(&args.timeout)
+            .take(1)
+            .flat_map(|time| ["--timeout".into(), time.clone()]),
+    );
     let command = helm.command(words);
     let mut change = Change::new(Action::Delete, KIND, name);
     change = change.field("chart", before.get("chart").cloned().unwrap_or_default(), Value::Null);
@@ -193,8 +215,10 @@ fn uninstall(args: &Args, host: &mut Host, helm: &Helm, name: &str, before: &Val
 /// Returns the release's entry in `helm list`, or `None` if there is none.
 fn listed(args: &Args, host: &mut Host, helm: &Helm) -> Result<Option<Value>, ModuleError> {
     let filter = format!("^{}$", args.release_name.replace('.', "\\."));
-    let states = ["--deployed", "--failed", "--pending", "--superseded", "--uninstalled", "--uninstalling"];
-    let words: Vec<&str> = ["list", "--output", "json", "--filter", &filter].into_iter().chain(states).collect();
+    let states =
+        ["--deployed", "--failed", "--pending", "--superseded", "--uninstalled", "--uninstalling"];
+    let words: Vec<&str> =
+        ["list", "--output", "json", "--filter", &filter].into_iter().chain(states).collect();
     let found = helm.ask(host, &words)?;
     Ok(found.as_list().and_then(<[Value]>::last).cloned())
 }
@@ -207,14 +231,19 @@ fn installed(args: &Args, host: &mut Host, helm: &Helm) -> Result<Value, ModuleE
         Some("uninstalled") => Value::Null,
         _ => helm.ask(host, &["get", "values", &args.release_name, "--output", "json"])?,
     };
-    Ok(Value::map([("chart", text("chart")), ("values", values_or_none(values)), ("status", text("status"))]))
+    Ok(Value::map([
+        ("chart", text("chart")),
+        ("values", values_or_none(values)),
+        ("status", text("status")),
+    ]))
 }
 
 fn values_or_none(values: Value) -> Value {
     if matches!(values, Value::Null) { Map::default().into() } else { values }
 }
 
-/// Builds the return value `status`: the release's entry in `helm list` with its values; null if there is no release.
+/// Builds the return value `status`: the release's entry in `helm list` with its values; null if
+/// there is no release.
 fn status(args: &Args, host: &mut Host, helm: &Helm) -> Result<Value, ModuleError> {
     let Some(release) = listed(args, host, helm)? else { return Ok(Value::Null) };
     let mut status = release.as_map().cloned().unwrap_or_default();
@@ -227,12 +256,16 @@ fn status(args: &Args, host: &mut Host, helm: &Helm) -> Result<Value, ModuleErro
 
 /// Marks the release's values as secret if any value that the task gives is secret.
 fn secret_if_given_secret(args: &Args, values: Value) -> Value {
-    let given = args.set_values.iter().chain([&args.release_values]).any(|map| Value::from(map.clone()).has_secret());
+    let given = args
+        .set_values
+        .iter()
+        .chain([&args.release_values])
+        .any(|map| Value::from(map.clone()).has_secret());
     if given { values.into_secret() } else { values }
 }
 
-/// Returns the `chart`, `values` and `status` that the release should have, from `helm install --dry-run`. Updates the chart's dependencies
-/// first if asked.
+/// Returns the `chart`, `values` and `status` that the release should have, from
+/// `helm install --dry-run`. Updates the chart's dependencies first if asked.
 fn wanted(args: &Args, host: &mut Host, helm: &Helm, before: &Value) -> Result<Value, ModuleError> {
     if args.dependency_update {
         let chart = args.chart_ref.clone().unwrap_or_default();
@@ -256,12 +289,20 @@ fn wanted(args: &Args, host: &mut Host, helm: &Helm, before: &Value) -> Result<V
     let json: serde_json::Value = serde_json::from_str(&text[text.find('{').unwrap_or(0)..])
         .map_err(|e| ModuleError::failed(format!("Helm's dry run is no JSON: {e}")))?;
     let of = &json["chart"]["metadata"];
-    let label = format!("{}-{}", of["name"].as_str().unwrap_or_default(), of["version"].as_str().unwrap_or_default());
+    let label = format!(
+        "{}-{}",
+        of["name"].as_str().unwrap_or_default(),
+        of["version"].as_str().unwrap_or_default()
+    );
     let mut values = values_or_none(Value::from_json(&json["config"]));
     if !args.reset_values && (args.reuse_values == Some(true) || args.reset_then_reuse_values) {
         values = merged(before.get("values").cloned().unwrap_or_default(), values);
     }
-    Ok(Value::map([("chart", Value::from(label)), ("values", values), ("status", Value::str("deployed"))]))
+    Ok(Value::map([
+        ("chart", Value::from(label)),
+        ("values", values),
+        ("status", Value::str("deployed")),
+    ]))
 }
 
 /// Merges `over` recursively into `under`, as Helm merges values.
@@ -278,7 +319,9 @@ fn merged(under: Value, over: Value) -> Value {
 /// Returns the `helm` arguments for the chart, its values, and how both are read.
 fn chart(args: &Args) -> Vec<String> {
     let mut words: Vec<String> = args.chart_ref.iter().cloned().collect();
-    let mut option = |name: &str, value: Option<&String>| words.extend(value.into_iter().flat_map(|v| [name.to_string(), v.clone()]));
+    let mut option = |name: &str, value: Option<&String>| {
+        words.extend(value.into_iter().flat_map(|v| [name.to_string(), v.clone()]))
+    };
     option("--version", args.chart_version.as_ref());
     option("--repo", args.chart_repo_url.as_ref());
     args.values_files.iter().for_each(|file| option("--values", Some(file)));
@@ -308,11 +351,13 @@ fn chart(args: &Args) -> Vec<String> {
 
 /// Passes `release_values` to the command on stdin, as they may be secret.
 fn with_values(args: &Args, command: Command) -> Command {
-    let stdin = (!args.release_values.is_empty()).then(|| Value::from(args.release_values.clone()).revealed().to_json().to_string());
+    let stdin = (!args.release_values.is_empty())
+        .then(|| Value::from(args.release_values.clone()).revealed().to_json().to_string());
     Command { stdin: stdin.map(String::into_bytes), ..command }
 }
 
-/// Builds the `helm install` command, or `helm upgrade --install` if the release exists and `replace` is not set.
+/// Builds the `helm install` command, or `helm upgrade --install` if the release exists and
+/// `replace` is not set.
 fn install(args: &Args, helm: &Helm, before: &Value) -> Command {
     let is_new = matches!(before, Value::Null) || args.replace;
     let start: &[&str] = if is_new { &["install"] } else { &["upgrade", "--install"] };
@@ -330,13 +375,20 @@ fn install(args: &Args, helm: &Helm, before: &Value) -> Command {
         (args.take_ownership, "--take-ownership"),
         (!is_new && args.reset_values, "--reset-values"),
         (!is_new && reuse, "--reuse-values"),
-        (!is_new && !args.reset_values && !reuse && args.reset_then_reuse_values, "--reset-then-reuse-values"),
+        (
+            !is_new && !args.reset_values && !reuse && args.reset_then_reuse_values,
+            "--reset-then-reuse-values",
+        ),
     ] {
         words.extend(on.then(|| name.to_string()));
     }
     let time = args.wait_timeout.as_ref().or(args.timeout.as_ref()).cloned();
     let history = args.history_max.filter(|_| !is_new).map(|count| count.to_string());
-    for (name, value) in [("--timeout", time), ("--history-max", history), ("--post-renderer", args.post_renderer.clone())] {
+    for (name, value) in [
+        ("--timeout", time),
+        ("--history-max", history),
+        ("--post-renderer", args.post_renderer.clone()),
+    ] {
         words.extend(value.into_iter().flat_map(|value| [name.to_string(), value]));
     }
     with_values(args, helm.command(words))
@@ -373,10 +425,19 @@ esac
         bench.program("helm", HELM);
         let args = |replicas: u8| json!({"name": "web", "namespace": "shop", "chart_ref": "stable/nginx", "values": {"replicas": replicas}, "binary_path": "/scratch/helm"});
         let (outcome, changes) = bench.law(&MODULE, args(1));
-        assert_eq!((changes.len(), bench.read("release").as_deref()), (1, Some(r#"{"replicas":1}"#)));
-        assert_eq!(outcome.returns.get("status").and_then(|s| s.get("appversion")), Some(&Value::str("9")));
+        assert_eq!(
+            (changes.len(), bench.read("release").as_deref()),
+            (1, Some(r#"{"replicas":1}"#))
+        );
+        assert_eq!(
+            outcome.returns.get("status").and_then(|s| s.get("appversion")),
+            Some(&Value::str("9"))
+        );
         let (_, changes) = bench.law(&MODULE, args(2));
-        assert_eq!(changes[0].fields.iter().map(|field| field.name.as_str()).collect::<Vec<_>>(), ["values"]);
+        assert_eq!(
+            changes[0].fields.iter().map(|field| field.name.as_str()).collect::<Vec<_>>(),
+            ["values"]
+        );
         bench.law(&MODULE, json!({"name": "web", "namespace": "shop", "state": "absent", "binary_path": "/scratch/helm"}));
         assert_eq!(bench.read("release"), None);
     }
@@ -386,13 +447,21 @@ esac
         let mut bench = Bench::new();
         bench.program("helm", HELM);
         let mut line = |more: serde_json::Value, before: &Value| {
-            let given = bench::merged(json!({"name": "web", "namespace": "shop", "chart_ref": "nginx"}), &more);
+            let given = bench::merged(
+                json!({"name": "web", "namespace": "shop", "chart_ref": "nginx"}),
+                &more,
+            );
             let args = Args::parse("helm", Value::from_json(&given).as_map().unwrap()).unwrap();
-            install(&args, &Helm::new(&mut bench.host, Some(&"helm".into())).unwrap(), before).argv.join(" ")
+            install(&args, &Helm::new(&mut bench.host, Some(&"helm".into())).unwrap(), before)
+                .argv
+                .join(" ")
         };
         let there = Value::map([("status", Value::str("deployed"))]);
         let safe = json!({"atomic": true, "wait": true, "wait_timeout": "7m", "force": true, "history_max": 3});
-        assert_eq!(line(safe.clone(), &Value::Null), "helm install web nginx --wait --atomic --timeout 7m");
+        assert_eq!(
+            line(safe.clone(), &Value::Null),
+            "helm install web nginx --wait --atomic --timeout 7m"
+        );
         assert_eq!(
             line(safe, &there),
             "helm upgrade --install web nginx --wait --atomic --force --reset-values --timeout 7m --history-max 3"
@@ -413,7 +482,10 @@ esac
             (json!({"reuse_values": true}), " --reset-values"),
             (json!({"reset_values": false}), ""),
             (json!({"reset_values": false, "reuse_values": true}), " --reuse-values"),
-            (json!({"reset_values": false, "reset_then_reuse_values": true}), " --reset-then-reuse-values"),
+            (
+                json!({"reset_values": false, "reset_then_reuse_values": true}),
+                " --reset-then-reuse-values",
+            ),
         ] {
             assert_eq!(line(given, &there), format!("helm upgrade --install web nginx{flag}"));
         }
@@ -426,7 +498,10 @@ esac
         let notes = "case \"$*\" in *--dry-run*|list*|get*) ;; *) echo \"$HELM_KUBETOKEN $HELM_KUBEINSECURE_SKIP_TLS_VERIFY $*\" >>\"$0.said\" ;; esac\n";
         bench.program("helm", HELM.replacen("case", &format!("{notes}case"), 1));
         let mut said = |more: serde_json::Value| {
-            let given = bench::merged(json!({"name": "web", "namespace": "shop", "binary_path": "/scratch/helm"}), &more);
+            let given = bench::merged(
+                json!({"name": "web", "namespace": "shop", "binary_path": "/scratch/helm"}),
+                &more,
+            );
             bench.write("helm.said", "");
             bench.apply(&MODULE, given);
             bench.read("helm.said").unwrap()
@@ -438,10 +513,16 @@ esac
         let place = "--namespace shop --kube-context far --kube-apiserver https://api --kube-ca-file /ca --kubeconfig /config";
         assert_eq!(
             said(cluster),
-            format!(" true repo update {place}\n true dependency update nginx {place}\n true install web nginx --values - {place}\n")
+            format!(
+                " true repo update {place}\n true dependency update nginx {place}\n true install web nginx --values - {place}\n"
+            )
         );
-        let gone = json!({"state": "absent", "purge": false, "disable_hook": true, "timeout": "5m"});
-        assert_eq!(said(gone), "  uninstall web --keep-history --no-hooks --timeout 5m --namespace shop\n");
+        let gone =
+            json!({"state": "absent", "purge": false, "disable_hook": true, "timeout": "5m"});
+        assert_eq!(
+            said(gone),
+            "  uninstall web --keep-history --no-hooks --timeout 5m --namespace shop\n"
+        );
     }
 
     #[test]
@@ -458,16 +539,23 @@ esac
         let args = json!({"name": "web", "namespace": "shop", "chart_ref": "nginx", "values": {"a": 1}, "binary_path": "/scratch/helm",
             "kubeconfig": "/scratch/config", "api_key": "own"});
         bench.apply(&MODULE, args);
-        let config: serde_json::Value = serde_json::from_str(&bench.read("helm.config").unwrap()).unwrap();
+        let config: serde_json::Value =
+            serde_json::from_str(&bench.read("helm.config").unwrap()).unwrap();
         assert_eq!(config["users"][0]["user"], json!({"token": "own"}));
         let authority = bench.path("ca.crt").display().to_string();
-        assert_eq!(config["clusters"][0]["cluster"], json!({"server": "https://c", "certificate-authority": authority}));
+        assert_eq!(
+            config["clusters"][0]["cluster"],
+            json!({"server": "https://c", "certificate-authority": authority})
+        );
     }
 
     #[test]
     fn values_are_merged_map_by_map() {
         let value = |json: serde_json::Value| Value::from_json(&json);
-        let all = merged(value(json!({"a": {"b": 1, "c": 2}, "d": [1]})), value(json!({"a": {"b": 3}, "d": [2]})));
+        let all = merged(
+            value(json!({"a": {"b": 1, "c": 2}, "d": [1]})),
+            value(json!({"a": {"b": 3}, "d": [2]})),
+        );
         assert_eq!(all, value(json!({"a": {"b": 3, "c": 2}, "d": [2]})));
     }
 }

@@ -70,27 +70,43 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             let change = Change::new(Action::Delete, KIND, name).field("url", before, Value::Null);
             (change, helm.command(["repo", "remove", name]), Value::Null)
         }
-        (State::Present, None) => return Err(ModuleError::failed("repo_state is present but all of the following are missing: repo_url")),
+        (State::Present, None) => {
+            return Err(ModuleError::failed(
+                "repo_state is present but all of the following are missing: repo_url",
+            ));
+        }
         (State::Present, Some(url)) if before == Value::str(url) => return Ok(Outcome::new()),
         (State::Present, Some(url)) => {
             if !matches!(before, Value::Null) && !args.force_update {
-                let message = format!("Repository already have a repository named {name}: {before}, not {url}");
+                let message = format!(
+                    "Repository already have a repository named {name}: {before}, not {url}"
+                );
                 return Err(Failure::new(message).hint("`force_update: true` replaces it").into());
             }
-            let action = if matches!(before, Value::Null) { Action::Create } else { Action::Update };
-            (Change::new(action, KIND, name).field("url", before, url.as_str()), add(args, &helm, url), Value::str(url))
+            let action =
+                if matches!(before, Value::Null) { Action::Create } else { Action::Update };
+            (
+                Change::new(action, KIND, name).field("url", before, url.as_str()),
+                add(args, &helm, url),
+                Value::str(url),
+            )
         }
     };
     let output = make(host, change, after, &command, "`helm repo` failed")?;
     Ok(told(Outcome::new(), &command, output))
 }
 
-/// Returns the URL of the Helm repository with this name, or null. A failed listing counts as empty, as Helm fails when it has no
-/// repository.
+/// Returns the URL of the Helm repository with this name, or null. A failed listing counts as
+/// empty, as Helm fails when it has no repository.
 fn repository_url(host: &mut Host, helm: &Helm, name: &str) -> Result<Value, ModuleError> {
     let output = host.query(&helm.command(["repo", "list", "--output", "json"]))?;
     let json: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
-    let url = json.as_array().into_iter().flatten().find(|entry| entry["name"] == name).and_then(|entry| entry["url"].as_str());
+    let url = json
+        .as_array()
+        .into_iter()
+        .flatten()
+        .find(|entry| entry["name"] == name)
+        .and_then(|entry| entry["url"].as_str());
     Ok(url.map_or(Value::Null, Value::str))
 }
 
@@ -102,7 +118,10 @@ fn add(args: &Args, helm: &Helm, url: &str) -> Command {
     words.extend(args.force_update.then_some("--force-update"));
     words.extend(args.pass_credentials.then_some("--pass-credentials"));
     words.extend(args.insecure_skip_tls_verify.then_some("--insecure-skip-tls-verify"));
-    Command { stdin: args.repo_password.as_ref().map(|password| password.clone().into_bytes()), ..helm.command(words) }
+    Command {
+        stdin: args.repo_password.as_ref().map(|password| password.clone().into_bytes()),
+        ..helm.command(words)
+    }
 }
 
 #[cfg(test)]
@@ -127,7 +146,11 @@ esac
         bench.program("helm", HELM);
         let args = |url: &str, force: bool| json!({"name": "a", "url": url, "force": force, "binary_path": "/scratch/helm"});
         bench.law(&MODULE, args("https://a", false));
-        assert!(bench.failure(&MODULE, args("https://b", false)).contains("already have a repository named a"));
+        assert!(
+            bench
+                .failure(&MODULE, args("https://b", false))
+                .contains("already have a repository named a")
+        );
         bench.law(&MODULE, args("https://b", true));
         bench.law(&MODULE, json!({"name": "a", "state": "absent", "binary_path": "/scratch/helm"}));
         assert_eq!(bench.read("url"), None);
@@ -136,7 +159,10 @@ esac
     #[test]
     fn a_repository_that_asks_for_a_login() {
         let mut bench = Bench::new();
-        bench.program("helm", "#!/bin/sh\n[ \"$2\" = add ] && { echo \"$*\"; cat; } >\"$0.said\"\necho '[]'\n");
+        bench.program(
+            "helm",
+            "#!/bin/sh\n[ \"$2\" = add ] && { echo \"$*\"; cat; } >\"$0.said\"\necho '[]'\n",
+        );
         let args = json!({
             "name": "a", "url": "https://a", "username": "me", "password": "hidden", "pass_credentials": true, "insecure_skip_tls_verify": true,
             "binary_path": "/scratch/helm",

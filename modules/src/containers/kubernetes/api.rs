@@ -29,7 +29,8 @@ pub(crate) struct Kind {
 
 impl Kind {
     fn new(api_version: &str, kind: &str, plural: &str, namespaced: bool) -> Kind {
-        let (api_version, kind, plural) = (api_version.to_string(), kind.to_string(), plural.to_string());
+        let (api_version, kind, plural) =
+            (api_version.to_string(), kind.to_string(), plural.to_string());
         Kind { api_version, kind, plural, namespaced, names: Vec::new(), is_planned: false }
     }
 
@@ -40,7 +41,12 @@ impl Kind {
 
     /// Returns the kind `CustomResourceDefinition`.
     pub(super) fn definition() -> Kind {
-        Kind::new("apiextensions.k8s.io/v1", "CustomResourceDefinition", "customresourcedefinitions", false)
+        Kind::new(
+            "apiextensions.k8s.io/v1",
+            "CustomResourceDefinition",
+            "customresourcedefinitions",
+            false,
+        )
     }
 
     /// Returns true if this kind is `CustomResourceDefinition`.
@@ -50,7 +56,10 @@ impl Kind {
 
     /// Returns true if `name` is this kind's name, plural, singular or short name, ignoring case.
     fn is_called(&self, name: &str) -> bool {
-        [&self.kind, &self.plural].into_iter().chain(&self.names).any(|own| own.eq_ignore_ascii_case(name))
+        [&self.kind, &self.plural]
+            .into_iter()
+            .chain(&self.names)
+            .any(|own| own.eq_ignore_ascii_case(name))
     }
 }
 
@@ -66,12 +75,20 @@ pub(crate) struct Object {
 impl Object {
     /// Returns a reference to the `Namespace` object with this name.
     pub(super) fn namespace(name: &str) -> Object {
-        Object { kind: Kind::new("v1", "Namespace", "namespaces", false), namespace: String::new(), name: name.to_string() }
+        Object {
+            kind: Kind::new("v1", "Namespace", "namespaces", false),
+            namespace: String::new(),
+            name: name.to_string(),
+        }
     }
 
     /// Returns `namespace/name`, or just the name for a cluster-scoped object.
     pub(crate) fn title(&self) -> String {
-        if self.namespace.is_empty() { self.name.clone() } else { format!("{}/{}", self.namespace, self.name) }
+        if self.namespace.is_empty() {
+            self.name.clone()
+        } else {
+            format!("{}/{}", self.namespace, self.name)
+        }
     }
 }
 
@@ -122,45 +139,84 @@ impl Api {
         &self.cluster.namespace
     }
 
-    /// Sends a GET for this path to the API server and returns the JSON response. Fails on an error status.
+    /// Sends a GET for this path to the API server and returns the JSON response. Fails on an error
+    /// status.
     pub(crate) fn ask(&self, path: &str, host: &mut Host) -> Result<Json, ModuleError> {
         let answer = host.question(&self.request("GET", path))?;
         require(answer, &format!("the API server does not answer to {path}"))
     }
 
     /// Looks up a kind by name. Returns `None` if the server does not have it.
-    pub(crate) fn kind(&mut self, api_version: &str, kind: &str, host: &mut Host) -> Result<Option<Kind>, ModuleError> {
+    pub(crate) fn kind(
+        &mut self,
+        api_version: &str,
+        kind: &str,
+        host: &mut Host,
+    ) -> Result<Option<Kind>, ModuleError> {
         if !self.kinds.contains_key(api_version) {
             let answer = host.question(&self.request("GET", &root(api_version)))?;
             let list = match answer.status {
                 Some(404) => Json::Null,
-                _ => require(answer, &format!("the API server does not tell the kinds of {api_version}"))?,
+                _ => require(
+                    answer,
+                    &format!("the API server does not tell the kinds of {api_version}"),
+                )?,
             };
             let kinds = list["resources"].as_array().into_iter().flatten().filter_map(|resource| {
                 let plural = resource["name"].as_str().filter(|name| !name.contains('/'))?;
-                let names = resource["shortNames"].as_array().into_iter().flatten().chain([&resource["singularName"]]);
-                let names = names.filter_map(|name| name.as_str().filter(|name| !name.is_empty()).map(str::to_string)).collect();
+                let names = resource["shortNames"]
+                    .as_array()
+                    .into_iter()
+                    .flatten()
+                    .chain([&resource["singularName"]]);
+                let names = names
+                    .filter_map(|name| {
+                        name.as_str().filter(|name| !name.is_empty()).map(str::to_string)
+                    })
+                    .collect();
                 Some(Kind {
                     names,
-                    ..Kind::new(api_version, resource["kind"].as_str()?, plural, resource["namespaced"] == Json::Bool(true))
+                    ..Kind::new(
+                        api_version,
+                        resource["kind"].as_str()?,
+                        plural,
+                        resource["namespaced"] == Json::Bool(true),
+                    )
                 })
             });
             let kinds = kinds.collect();
             self.kinds.insert(api_version.to_string(), kinds);
         }
         let known = || self.kinds.get(api_version).into_iter().flatten();
-        Ok(known().find(|known| known.kind == kind).or_else(|| known().find(|known| known.is_called(kind))).cloned())
+        Ok(known()
+            .find(|known| known.kind == kind)
+            .or_else(|| known().find(|known| known.is_called(kind)))
+            .cloned())
     }
 
     /// Returns true if the server serves this kind now, bypassing the discovery cache.
-    pub(super) fn serves(&self, api_version: &str, kind: &str, host: &mut Host) -> Result<bool, ModuleError> {
+    pub(super) fn serves(
+        &self,
+        api_version: &str,
+        kind: &str,
+        host: &mut Host,
+    ) -> Result<bool, ModuleError> {
         let answer = host.question(&self.request("GET", &root(api_version)))?;
         let list: Json = serde_json::from_slice(&answer.body).unwrap_or_default();
-        Ok(answer.status == Some(200) && list["resources"].as_array().into_iter().flatten().any(|resource| resource["kind"] == *kind))
+        Ok(answer.status == Some(200)
+            && list["resources"]
+                .as_array()
+                .into_iter()
+                .flatten()
+                .any(|resource| resource["kind"] == *kind))
     }
 
     /// Fetches an object. Returns `None` if it does not exist.
-    pub(crate) fn object(&self, object: &Object, host: &mut Host) -> Result<Option<Json>, ModuleError> {
+    pub(crate) fn object(
+        &self,
+        object: &Object,
+        host: &mut Host,
+    ) -> Result<Option<Json>, ModuleError> {
         let answer = host.question(&self.request("GET", &path(object)))?;
         if answer.status == Some(404) {
             return Ok(None);
@@ -184,7 +240,10 @@ impl Api {
                 query.push(format!("{name}={}", escaped(&selectors.join(","))));
             }
         }
-        let answer = host.question(&self.request("GET", &format!("{}?{}", collection_path(kind, namespace), query.join("&"))))?;
+        let answer = host.question(&self.request(
+            "GET",
+            &format!("{}?{}", collection_path(kind, namespace), query.join("&")),
+        ))?;
         let list = require(answer, &format!("cannot list {}", kind.plural))?;
         let mut items = list["items"].as_array().cloned().unwrap_or_default();
         for item in &mut items {
@@ -195,8 +254,15 @@ impl Api {
         Ok(items)
     }
 
-    /// Sends the write as a server-side dry run, in plans too, and returns the object that would result.
-    pub(crate) fn try_out(&self, object: &Object, write: Write<'_>, body: &Json, host: &mut Host) -> Result<Json, ModuleError> {
+    /// Sends the write as a server-side dry run, in plans too, and returns the object that would
+    /// result.
+    pub(crate) fn try_out(
+        &self,
+        object: &Object,
+        write: Write<'_>,
+        body: &Json,
+        host: &mut Host,
+    ) -> Result<Json, ModuleError> {
         let answer = host.question(&self.write_request(object, write, body, true))?;
         report_warnings(&answer, host);
         let status = answer.status;
@@ -208,60 +274,107 @@ impl Api {
         })
     }
 
-    /// Writes an object and returns it as the server stored it. In a plan, sends nothing and returns `None`.
-    pub(crate) fn write(&self, object: &Object, write: Write<'_>, body: &Json, host: &mut Host) -> Result<Option<Json>, ModuleError> {
+    /// Writes an object and returns it as the server stored it. In a plan, sends nothing and
+    /// returns `None`.
+    pub(crate) fn write(
+        &self,
+        object: &Object,
+        write: Write<'_>,
+        body: &Json,
+        host: &mut Host,
+    ) -> Result<Option<Json>, ModuleError> {
         let answer = host.tell(&self.write_request(object, write, body, false))?;
         answer.iter().for_each(|answer| report_warnings(answer, host));
-        answer.map(|answer| self.parse_write_response(object, body, answer)).transpose().map_err(ModuleError::from)
+        answer
+            .map(|answer| self.parse_write_response(object, body, answer))
+            .transpose()
+            .map_err(ModuleError::from)
     }
 
     /// Returns why an object is not ready: the problem of one of its pods, or else its latest
     /// Warning event. Returns `None` if the cluster reports neither.
     pub(super) fn trouble(&self, object: &Object, there: &Json, host: &mut Host) -> Option<String> {
-        self.pod_problem(object, there, host).or_else(|| self.last_warning(&object.kind.kind, &object.name, &object.namespace, host))
+        self.pod_problem(object, there, host)
+            .or_else(|| self.last_warning(&object.kind.kind, &object.name, &object.namespace, host))
     }
 
     /// Returns the problem of the first pod of a workload that is not ready.
     fn pod_problem(&self, object: &Object, there: &Json, host: &mut Host) -> Option<String> {
         let labels = there.pointer("/spec/selector/matchLabels")?.as_object()?;
-        let labels: Vec<String> = labels.iter().filter_map(|(name, value)| Some(format!("{name}={}", value.as_str()?))).collect();
-        let pods = self.objects(&Kind::new("v1", "Pod", "pods", true), &object.namespace, &labels, &[], host).ok()?;
-        let conditions = |pod: &Json| pod.pointer("/status/conditions").and_then(Json::as_array).cloned().unwrap_or_default();
-        let is_ready = |pod: &&Json| conditions(pod).iter().any(|found| found["type"] == "Ready" && found["status"] == "True");
+        let labels: Vec<String> = labels
+            .iter()
+            .filter_map(|(name, value)| Some(format!("{name}={}", value.as_str()?)))
+            .collect();
+        let pods = self
+            .objects(&Kind::new("v1", "Pod", "pods", true), &object.namespace, &labels, &[], host)
+            .ok()?;
+        let conditions = |pod: &Json| {
+            pod.pointer("/status/conditions").and_then(Json::as_array).cloned().unwrap_or_default()
+        };
+        let is_ready = |pod: &&Json| {
+            conditions(pod)
+                .iter()
+                .any(|found| found["type"] == "Ready" && found["status"] == "True")
+        };
         let pod = pods.iter().find(|pod| !is_ready(pod))?;
         let name = pod.pointer("/metadata/name")?.as_str()?;
         // While a pod is being created, its events are more informative than its status.
-        let state = pod.pointer("/status/containerStatuses/0/state/waiting").and_then(|state| state["message"].as_str());
-        let why = state.map(str::to_owned).or_else(|| self.last_warning("Pod", name, &object.namespace, host))?;
+        let state = pod
+            .pointer("/status/containerStatuses/0/state/waiting")
+            .and_then(|state| state["message"].as_str());
+        let why = state
+            .map(str::to_owned)
+            .or_else(|| self.last_warning("Pod", name, &object.namespace, host))?;
         // A StatefulSet's broken pod from an earlier revision remains until it is deleted by hand;
         // see "Forced rollback" in the Kubernetes documentation on StatefulSets.
         let is_stuck = matches!((there.pointer("/status/updateRevision"), pod.pointer("/metadata/labels/controller-revision-hash")),
             (Some(wanted), Some(has)) if wanted != has);
         let said = format!("Pod {name}: {why}");
         Some(match is_stuck {
-            true => format!("{said}. It is of an earlier version, and stays until `kubectl delete pod -n {} {name}`", object.namespace),
+            true => format!(
+                "{said}. It is of an earlier version, and stays until `kubectl delete pod -n {} {name}`",
+                object.namespace
+            ),
             false => said,
         })
     }
 
     /// Returns the reason and message of the latest Warning event about an object.
-    fn last_warning(&self, kind: &str, name: &str, namespace: &str, host: &mut Host) -> Option<String> {
+    fn last_warning(
+        &self,
+        kind: &str,
+        name: &str,
+        namespace: &str,
+        host: &mut Host,
+    ) -> Option<String> {
         let about = format!("involvedObject.name={name},involvedObject.kind={kind},type=Warning");
         let events = Kind::new("v1", "Event", "events", true);
         let mut events = self.objects(&events, namespace, &[], &[about], host).ok()?;
-        events.sort_by_key(|event| event["lastTimestamp"].as_str().or(event["eventTime"].as_str()).unwrap_or_default().to_string());
+        events.sort_by_key(|event| {
+            event["lastTimestamp"]
+                .as_str()
+                .or(event["eventTime"].as_str())
+                .unwrap_or_default()
+                .to_string()
+        });
         let last = events.pop()?;
         Some(format!("{}: {}", last["reason"].as_str()?, last["message"].as_str()?))
     }
 
     /// Deletes an object; one that is already gone is no error. In a plan, sends nothing.
-    pub(crate) fn remove(&self, object: &Object, options: &Json, host: &mut Host) -> Result<(), ModuleError> {
+    pub(crate) fn remove(
+        &self,
+        object: &Object,
+        options: &Json,
+        host: &mut Host,
+    ) -> Result<(), ModuleError> {
         let mut request = self.request("DELETE", &path(object));
         request.body = Some(options.to_string().into_bytes());
         request.headers.push(("Content-Type".into(), "application/json".into()));
         match host.tell(&request)? {
             Some(answer) if answer.status != Some(404) => {
-                require(answer, &format!("cannot remove {} {}", object.kind.kind, object.title())).map(|_| ())
+                require(answer, &format!("cannot remove {} {}", object.kind.kind, object.title()))
+                    .map(|_| ())
             }
             _ => Ok(()),
         }
@@ -269,7 +382,11 @@ impl Api {
 
     /// Builds the HTTP request that writes an object; `dry` makes it a server-side dry run.
     fn write_request(&self, object: &Object, write: Write<'_>, body: &Json, dry: bool) -> Request {
-        let place = if write.method == "POST" { collection_path(&object.kind, &object.namespace) } else { path(object) };
+        let place = if write.method == "POST" {
+            collection_path(&object.kind, &object.namespace)
+        } else {
+            path(object)
+        };
         let dry = if dry { "&dryRun=All" } else { "" };
         let mut request = self.request(write.method, &format!("{place}?{}{dry}", write.query));
         request.body = Some(body.to_string().into_bytes());
@@ -277,8 +394,14 @@ impl Api {
         request
     }
 
-    /// Returns the object in the response to a write, or a failure with a Secret's content redacted.
-    fn parse_write_response(&self, object: &Object, body: &Json, answer: Response) -> Result<Json, Failure> {
+    /// Returns the object in the response to a write, or a failure with a Secret's content
+    /// redacted.
+    fn parse_write_response(
+        &self,
+        object: &Object,
+        body: &Json,
+        answer: Response,
+    ) -> Result<Json, Failure> {
         let doing = format!("cannot write {} {}", object.kind.kind, object.title());
         let said = check_response(answer, &doing).map_err(|mut failure| {
             if object.kind.kind == "Secret" {
@@ -294,7 +417,11 @@ impl Api {
 
     fn request(&self, method: &str, path: &str) -> Request {
         let base = &self.cluster.base;
-        let mut request = Request { method: method.to_string(), url: format!("{}{path}", base.url), ..base.clone() };
+        let mut request = Request {
+            method: method.to_string(),
+            url: format!("{}{path}", base.url),
+            ..base.clone()
+        };
         request.headers.push(("Accept".into(), "application/json".into()));
         request
     }
@@ -331,7 +458,9 @@ pub(super) fn is_defined(definition: &Json, api_version: &str, kind: &str) -> bo
     let spec = &definition["spec"];
     let Some((group, version)) = api_version.split_once('/') else { return false };
     let is_served = |one: &Json| one["name"] == version && one["served"] != false;
-    let is_called = |field: &&str| spec["names"][*field].as_str().is_some_and(|own| own.eq_ignore_ascii_case(kind));
+    let is_called = |field: &&str| {
+        spec["names"][*field].as_str().is_some_and(|own| own.eq_ignore_ascii_case(kind))
+    };
     spec["group"] == group
         && spec["versions"].as_array().into_iter().flatten().any(is_served)
         && ["kind", "plural", "singular"].iter().any(is_called)
@@ -339,14 +468,21 @@ pub(super) fn is_defined(definition: &Json, api_version: &str, kind: &str) -> bo
 
 /// Returns the URL path of an API version: `/api/v1`, or `/apis/GROUP/VERSION`.
 fn root(api_version: &str) -> String {
-    if api_version.contains('/') { format!("/apis/{api_version}") } else { format!("/api/{api_version}") }
+    if api_version.contains('/') {
+        format!("/apis/{api_version}")
+    } else {
+        format!("/api/{api_version}")
+    }
 }
 
-/// Returns the URL path of a kind's collection: in this namespace, or cluster-wide if that is empty or the kind has none.
+/// Returns the URL path of a kind's collection: in this namespace, or cluster-wide if that is empty
+/// or the kind has none.
 fn collection_path(kind: &Kind, namespace: &str) -> String {
     let root = root(&kind.api_version);
     match (kind.namespaced, namespace) {
-        (true, namespace) if !namespace.is_empty() => format!("{root}/namespaces/{}/{}", escaped(namespace), kind.plural),
+        (true, namespace) if !namespace.is_empty() => {
+            format!("{root}/namespaces/{}/{}", escaped(namespace), kind.plural)
+        }
         _ => format!("{root}/{}", kind.plural),
     }
 }
@@ -356,21 +492,27 @@ fn path(object: &Object) -> String {
     format!("{}/{}", collection_path(&object.kind, &object.namespace), escaped(&object.name))
 }
 
-/// Returns the response's JSON, or fails with the server's message after `doing` if the status is 300 or above.
+/// Returns the response's JSON, or fails with the server's message after `doing` if the status is
+/// 300 or above.
 fn require(answer: Response, doing: &str) -> Result<Json, ModuleError> {
     check_response(answer, doing).map_err(ModuleError::from)
 }
 
-/// Returns the response's JSON or, for a status of 300 or above, a failure with the server's message, `status` and `reason`.
+/// Returns the response's JSON or, for a status of 300 or above, a failure with the server's
+/// message, `status` and `reason`.
 fn check_response(answer: Response, doing: &str) -> Result<Json, Failure> {
     let json: Json = serde_json::from_slice(&answer.body).unwrap_or_default();
     let status = answer.status.unwrap_or(200);
     if status < 300 {
         return Ok(json);
     }
-    let words = json["message"].as_str().map_or_else(|| String::from_utf8_lossy(&answer.body).trim().to_string(), str::to_string);
+    let words = json["message"]
+        .as_str()
+        .map_or_else(|| String::from_utf8_lossy(&answer.body).trim().to_string(), str::to_string);
     let reason = json["reason"].as_str().unwrap_or(&answer.reason).to_string();
-    let failure = Failure::new(format!("{doing}: {status} {words}")).with("status", i64::from(status)).with("reason", reason);
+    let failure = Failure::new(format!("{doing}: {status} {words}"))
+        .with("status", i64::from(status))
+        .with("reason", reason);
     Err(match status {
         401 => failure.hint("the login is not valid: look at the kubeconfig's user, or `api_key`"),
         403 => failure.hint("this user's roles do not allow it"),

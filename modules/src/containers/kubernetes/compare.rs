@@ -5,7 +5,8 @@ use protocol::value::Value;
 use serde_json::Value as Json;
 
 /// Metadata fields that the server maintains, which diffs ignore.
-const SERVER_MANAGED_FIELDS: &[&str] = &["managedFields", "resourceVersion", "generation", "creationTimestamp", "uid", "selfLink"];
+const SERVER_MANAGED_FIELDS: &[&str] =
+    &["managedFields", "resourceVersion", "generation", "creationTimestamp", "uid", "selfLink"];
 
 /// Returns the change from `before` to `after`, or `None` if nothing differs. Null means that the
 /// object does not exist.
@@ -27,7 +28,11 @@ pub(crate) fn change(kind: &str, title: &str, before: &Json, after: &Json) -> Op
             let mut fields = Vec::new();
             collect_differences("", before, after, &mut fields);
             for (name, before, after) in fields {
-                change = change.field(&name, to_marked_value(kind, &name, before), to_marked_value(kind, &name, after));
+                change = change.field(
+                    &name,
+                    to_marked_value(kind, &name, before),
+                    to_marked_value(kind, &name, after),
+                );
             }
             if change.fields.is_empty() {
                 return None;
@@ -37,7 +42,8 @@ pub(crate) fn change(kind: &str, title: &str, before: &Json, after: &Json) -> Op
     Some(change)
 }
 
-/// Converts an object to a return value, without the `hidden` fields and with a Secret's content marked secret.
+/// Converts an object to a return value, without the `hidden` fields and with a Secret's content
+/// marked secret.
 pub(crate) fn returned(object: &Json, hidden: &[String]) -> Value {
     let mut object = object.clone();
     for path in hidden {
@@ -52,7 +58,8 @@ pub(crate) fn returned(object: &Json, hidden: &[String]) -> Value {
 /// `metadata.annotations[a.b/c]`.
 fn hide(object: &mut Json, path: &str) {
     let path = path.trim_start_matches('.');
-    let (first, rest) = match path.strip_prefix('[').and_then(|bracketed| bracketed.split_once(']')) {
+    let (first, rest) = match path.strip_prefix('[').and_then(|bracketed| bracketed.split_once(']'))
+    {
         Some((name, rest)) => (name.trim_matches(['"', '\'']), rest),
         None => path.split_at(path.find(['.', '[']).unwrap_or(path.len())),
     };
@@ -60,7 +67,9 @@ fn hide(object: &mut Json, path: &str) {
         Json::Object(parts) if rest.is_empty() => drop(parts.shift_remove(first)),
         Json::Object(parts) => parts.get_mut(first).into_iter().for_each(|part| hide(part, rest)),
         Json::Array(items) => {
-            let Some(index) = first.parse().ok().filter(|index| *index < items.len()) else { return };
+            let Some(index) = first.parse().ok().filter(|index| *index < items.len()) else {
+                return;
+            };
             if rest.is_empty() { drop(items.remove(index)) } else { hide(&mut items[index], rest) }
         }
         _ => {}
@@ -70,24 +79,36 @@ fn hide(object: &mut Json, path: &str) {
 /// Converts an object's field at `path` to a value, marked secret if it holds a Secret's content.
 fn to_marked_value(kind: &str, path: &str, part: &Json) -> Value {
     let value = Value::from_json(part);
-    let content = ["data", "stringData"].iter().any(|n| path == *n || path.strip_prefix(n).is_some_and(|rest| rest.starts_with('.')));
+    let content = ["data", "stringData"]
+        .iter()
+        .any(|n| path == *n || path.strip_prefix(n).is_some_and(|rest| rest.starts_with('.')));
     // kubectl's `last-applied-configuration` annotation repeats the content.
     let repeated = path == "metadata" || path.ends_with("/last-applied-configuration");
-    if kind == "Secret" && !part.is_null() && (content || repeated && part.to_string().contains("last-applied")) {
+    if kind == "Secret"
+        && !part.is_null()
+        && (content || repeated && part.to_string().contains("last-applied"))
+    {
         return value.into_secret();
     }
     value
 }
 
-/// Returns the fields to show for a new object: the top-level ones and those of `metadata`, without its identity, `status` and what the
-/// server maintains.
+/// Returns the fields to show for a new object: the top-level ones and those of `metadata`, without
+/// its identity, `status` and what the server maintains.
 fn parts(object: &Json) -> Vec<(String, Json)> {
-    let all = object.as_object().into_iter().flatten().filter(|(name, _)| !["apiVersion", "kind", "status"].contains(&name.as_str()));
+    let all = object
+        .as_object()
+        .into_iter()
+        .flatten()
+        .filter(|(name, _)| !["apiVersion", "kind", "status"].contains(&name.as_str()));
     let mut out = Vec::new();
     for (name, part) in all {
         if name == "metadata" {
             let told = part.as_object().into_iter().flatten();
-            let told = told.filter(|(n, _)| !["name", "namespace"].contains(&n.as_str()) && !SERVER_MANAGED_FIELDS.contains(&n.as_str()));
+            let told = told.filter(|(n, _)| {
+                !["name", "namespace"].contains(&n.as_str())
+                    && !SERVER_MANAGED_FIELDS.contains(&n.as_str())
+            });
             out.extend(told.map(|(n, p)| (format!("metadata.{n}"), p.clone())));
         } else {
             out.push((name.clone(), part.clone()));
@@ -96,22 +117,36 @@ fn parts(object: &Json) -> Vec<(String, Json)> {
     out
 }
 
-/// Collects the path, old and new value of every field that differs, ignoring `status` and the metadata that the server maintains.
-fn collect_differences<'a>(path: &str, before: &'a Json, after: &'a Json, out: &mut Vec<(String, &'a Json, &'a Json)>) {
-    let beneath = |name: &str| if path.is_empty() { name.to_string() } else { format!("{path}.{name}") };
+/// Collects the path, old and new value of every field that differs, ignoring `status` and the
+/// metadata that the server maintains.
+fn collect_differences<'a>(
+    path: &str,
+    before: &'a Json,
+    after: &'a Json,
+    out: &mut Vec<(String, &'a Json, &'a Json)>,
+) {
+    let beneath =
+        |name: &str| if path.is_empty() { name.to_string() } else { format!("{path}.{name}") };
     match (before, after) {
         (Json::Object(old), Json::Object(new)) => {
             let names = old.keys().chain(new.keys().filter(|name| !old.contains_key(*name)));
             for name in names.filter(|name| {
-                !(path.is_empty() && *name == "status" || path == "metadata" && SERVER_MANAGED_FIELDS.contains(&name.as_str()))
+                !(path.is_empty() && *name == "status"
+                    || path == "metadata" && SERVER_MANAGED_FIELDS.contains(&name.as_str()))
             }) {
-                let part = |of: &'a serde_json::Map<String, Json>| of.get(name).unwrap_or(&Json::Null);
+                let part =
+                    |of: &'a serde_json::Map<String, Json>| of.get(name).unwrap_or(&Json::Null);
                 collect_differences(&beneath(name), part(old), part(new), out);
             }
         }
-        (Json::Array(old), Json::Array(new)) if old.len() == new.len() && old.iter().chain(new).all(Json::is_object) => {
+        (Json::Array(old), Json::Array(new))
+            if old.len() == new.len() && old.iter().chain(new).all(Json::is_object) =>
+        {
             for (index, (old, new)) in old.iter().zip(new).enumerate() {
-                let name = old["name"].as_str().filter(|name| new["name"] == **name).map_or_else(|| index.to_string(), str::to_string);
+                let name = old["name"]
+                    .as_str()
+                    .filter(|name| new["name"] == **name)
+                    .map_or_else(|| index.to_string(), str::to_string);
                 collect_differences(&format!("{path}[{name}]"), old, new, out);
             }
         }
@@ -120,9 +155,12 @@ fn collect_differences<'a>(path: &str, before: &'a Json, after: &'a Json, out: &
     }
 }
 
-/// Merges `declared` recursively into `known`, to predict an object that is declared again before it exists.
+/// Merges `declared` recursively into `known`, to predict an object that is declared again before
+/// it exists.
 pub(crate) fn merged(known: &Json, declared: &Json) -> Json {
-    let (Json::Object(known), Json::Object(declared)) = (known, declared) else { return declared.clone() };
+    let (Json::Object(known), Json::Object(declared)) = (known, declared) else {
+        return declared.clone();
+    };
     let mut out = known.clone();
     for (name, part) in declared {
         let part = known.get(name).map_or_else(|| part.clone(), |known| merged(known, part));
@@ -149,8 +187,8 @@ impl Condition {
     }
 }
 
-/// Returns true if the object meets `condition` or, without one, is ready by the rules of its kind. Kinds without such rules are always
-/// ready.
+/// Returns true if the object meets `condition` or, without one, is ready by the rules of its kind.
+/// Kinds without such rules are always ready.
 pub(crate) fn ready(object: &Json, condition: Option<&Condition>) -> bool {
     if let Some(condition) = condition {
         return condition.holds(object);
@@ -159,19 +197,35 @@ pub(crate) fn ready(object: &Json, condition: Option<&Condition>) -> bool {
     let seen = number(&status["observedGeneration"]) >= number(&object["metadata"]["generation"]);
     let wanted = object["spec"]["replicas"].as_i64().unwrap_or(1);
     match object["kind"].as_str().unwrap_or_default() {
-        "Deployment" => seen && ["updatedReplicas", "availableReplicas", "replicas"].iter().all(|n| number(&status[*n]) == wanted),
+        "Deployment" => {
+            seen && ["updatedReplicas", "availableReplicas", "replicas"]
+                .iter()
+                .all(|n| number(&status[*n]) == wanted)
+        }
         "StatefulSet" => {
-            let partitioned = object["spec"]["updateStrategy"]["type"] == "OnDelete" || number(&status["updatedReplicas"]) == wanted;
+            let partitioned = object["spec"]["updateStrategy"]["type"] == "OnDelete"
+                || number(&status["updatedReplicas"]) == wanted;
             seen && number(&status["readyReplicas"]) == wanted && partitioned
         }
         "DaemonSet" => {
             let wanted = status["desiredNumberScheduled"].as_i64();
-            seen && wanted.is_some() && ["updatedNumberScheduled", "numberAvailable"].iter().all(|n| Some(number(&status[*n])) == wanted)
+            seen && wanted.is_some()
+                && ["updatedNumberScheduled", "numberAvailable"]
+                    .iter()
+                    .all(|n| Some(number(&status[*n])) == wanted)
         }
-        "Pod" => Condition { kind: "Ready".into(), status: "True".into(), reason: None }.holds(object) || status["phase"] == "Succeeded",
-        "Job" => Condition { kind: "Complete".into(), status: "True".into(), reason: None }.holds(object),
+        "Pod" => {
+            Condition { kind: "Ready".into(), status: "True".into(), reason: None }.holds(object)
+                || status["phase"] == "Succeeded"
+        }
+        "Job" => {
+            Condition { kind: "Complete".into(), status: "True".into(), reason: None }.holds(object)
+        }
         "PersistentVolumeClaim" => status["phase"] == "Bound",
-        "CustomResourceDefinition" => Condition { kind: "Established".into(), status: "True".into(), reason: None }.holds(object),
+        "CustomResourceDefinition" => {
+            Condition { kind: "Established".into(), status: "True".into(), reason: None }
+                .holds(object)
+        }
         _ => true,
     }
 }
@@ -192,8 +246,21 @@ mod tests {
         new["spec"]["replicas"] = json!(2);
         new["spec"]["containers"][0]["image"] = json!("a:2");
         new["metadata"]["labels"] = json!({"b": "1"});
-        let fields: Vec<String> = change("Deployment", "n/web", &old, &new).unwrap().fields.into_iter().map(|f| f.name).collect();
-        assert_eq!(fields, ["metadata.labels.a", "metadata.labels.b", "spec.replicas", "spec.containers[web].image"]);
+        let fields: Vec<String> = change("Deployment", "n/web", &old, &new)
+            .unwrap()
+            .fields
+            .into_iter()
+            .map(|f| f.name)
+            .collect();
+        assert_eq!(
+            fields,
+            [
+                "metadata.labels.a",
+                "metadata.labels.b",
+                "spec.replicas",
+                "spec.containers[web].image"
+            ]
+        );
     }
 
     #[test]
@@ -202,33 +269,61 @@ mod tests {
         let new = json!({"kind": "Secret", "data": {"p": "bmV3"}, "type": "Opaque"});
         for (before, after) in [(&old, &new), (&Json::Null, &new)] {
             let fields = change("Secret", "n/s", before, after).unwrap().fields;
-            let told: Vec<String> = fields.iter().flat_map(|f| [f.before.redacted().to_string(), f.after.redacted().to_string()]).collect();
+            let told: Vec<String> = fields
+                .iter()
+                .flat_map(|f| [f.before.redacted().to_string(), f.after.redacted().to_string()])
+                .collect();
             assert!(!told.iter().any(|t| t.contains("b2xk") || t.contains("bmV3")), "{told:?}");
         }
-        assert_eq!(returned(&new, &[]).redacted().to_string(), "{'kind': 'Secret', 'data': '(sensitive)', 'type': 'Opaque'}");
-        let hidden = returned(&json!({"kind": "X", "metadata": {"name": "n", "managedFields": []}}), &["metadata.managedFields".into()]);
+        assert_eq!(
+            returned(&new, &[]).redacted().to_string(),
+            "{'kind': 'Secret', 'data': '(sensitive)', 'type': 'Opaque'}"
+        );
+        let hidden = returned(
+            &json!({"kind": "X", "metadata": {"name": "n", "managedFields": []}}),
+            &["metadata.managedFields".into()],
+        );
         assert_eq!(hidden.to_string(), "{'kind': 'X', 'metadata': {'name': 'n'}}");
         let noted = json!({"metadata": {"annotations": {"a.b/c": "1", "d": "2"}}, "spec": {"list": [{"a": 1, "b": 2}]}});
-        let hidden = returned(&noted, &["metadata.annotations[a.b/c]".into(), "spec.list[0].a".into(), "none.here".into()]);
-        assert_eq!(hidden.to_string(), "{'metadata': {'annotations': {'d': '2'}}, 'spec': {'list': [{'b': 2}]}}");
+        let hidden = returned(
+            &noted,
+            &["metadata.annotations[a.b/c]".into(), "spec.list[0].a".into(), "none.here".into()],
+        );
+        assert_eq!(
+            hidden.to_string(),
+            "{'metadata': {'annotations': {'d': '2'}}, 'spec': {'list': [{'b': 2}]}}"
+        );
     }
 
     #[test]
     fn what_is_ready() {
-        let deployment =
-            |status: Json| json!({"kind": "Deployment", "metadata": {"generation": 2}, "spec": {"replicas": 2}, "status": status});
+        let deployment = |status: Json| json!({"kind": "Deployment", "metadata": {"generation": 2}, "spec": {"replicas": 2}, "status": status});
         let done = json!({"observedGeneration": 2, "replicas": 2, "updatedReplicas": 2, "availableReplicas": 2});
         let mut old = done.clone();
         old["observedGeneration"] = json!(1);
         let mut more = done.clone();
         more["replicas"] = json!(3);
         assert!(ready(&deployment(done), None));
-        assert!(!ready(&deployment(old), None) && !ready(&deployment(more), None) && !ready(&deployment(json!({})), None));
+        assert!(
+            !ready(&deployment(old), None)
+                && !ready(&deployment(more), None)
+                && !ready(&deployment(json!({})), None)
+        );
         let pod = json!({"kind": "Pod", "status": {"conditions": [{"type": "Ready", "status": "True", "reason": "Up"}]}});
-        assert!(ready(&pod, None) && ready(&json!({"kind": "ConfigMap"}), None) && !ready(&json!({"kind": "Job"}), None));
-        let condition =
-            |status: &str, reason: Option<&str>| Condition { kind: "Ready".into(), status: status.into(), reason: reason.map(Into::into) };
-        assert!(ready(&pod, Some(&condition("true", Some("Up")))) && !ready(&pod, Some(&condition("True", Some("Down")))));
+        assert!(
+            ready(&pod, None)
+                && ready(&json!({"kind": "ConfigMap"}), None)
+                && !ready(&json!({"kind": "Job"}), None)
+        );
+        let condition = |status: &str, reason: Option<&str>| Condition {
+            kind: "Ready".into(),
+            status: status.into(),
+            reason: reason.map(Into::into),
+        };
+        assert!(
+            ready(&pod, Some(&condition("true", Some("Up"))))
+                && !ready(&pod, Some(&condition("True", Some("Down"))))
+        );
         assert!(!ready(&pod, Some(&condition("False", None))));
     }
 }

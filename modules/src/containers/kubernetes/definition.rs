@@ -14,9 +14,15 @@ use std::collections::BTreeMap;
 /// Returns the task's object definitions.
 pub(super) fn declared(args: &Args, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
     let mut found = Vec::new();
-    let documents = |text: &str, place: &str| yaml(text).map_err(|why| ModuleError::failed(format!("{place}: {why}")));
+    let documents = |text: &str, place: &str| {
+        yaml(text).map_err(|why| ModuleError::failed(format!("{place}: {why}")))
+    };
     match (&args.resource_definition, &args.src) {
-        (Some(_), Some(_)) => return Err(ModuleError::failed("parameters are mutually exclusive: resource_definition|src")),
+        (Some(_), Some(_)) => {
+            return Err(ModuleError::failed(
+                "parameters are mutually exclusive: resource_definition|src",
+            ));
+        }
         (Some(given), None) => match given.reveal() {
             Value::Str(text) => found = documents(text, "resource_definition")?,
             Value::List(list) => {
@@ -32,17 +38,24 @@ pub(super) fn declared(args: &Args, host: &mut Host) -> Result<Vec<Json>, Module
         (None, Some(path)) => {
             let Some(bytes) = host.files().read(path)? else {
                 return Err(match host.may_still_come(HostObject::Path(path)) {
-                    Some(why) => ModuleError::Unknown(format!("the file {} ({why})", path.display())),
-                    None => {
-                        ModuleError::failed(format!("Error loading resource_definition: {} does not exist on the host", path.display()))
+                    Some(why) => {
+                        ModuleError::Unknown(format!("the file {} ({why})", path.display()))
                     }
+                    None => ModuleError::failed(format!(
+                        "Error loading resource_definition: {} does not exist on the host",
+                        path.display()
+                    )),
                 });
             };
             found = documents(&String::from_utf8_lossy(&bytes), &path.display().to_string())?;
         }
         (None, None) => {
-            let (Some(kind), Some(_)) = (&args.kind, args.name.as_ref().or(args.generate_name.as_ref())) else {
-                return Err(Failure::new("k8s: nothing is declared").hint("give `definition`, `src`, or `kind` and `name`").into());
+            let (Some(kind), Some(_)) =
+                (&args.kind, args.name.as_ref().or(args.generate_name.as_ref()))
+            else {
+                return Err(Failure::new("k8s: nothing is declared")
+                    .hint("give `definition`, `src`, or `kind` and `name`")
+                    .into());
             };
             found.push(json!({"apiVersion": args.api_version, "kind": kind, "metadata": {"name": args.name}}));
         }
@@ -50,10 +63,13 @@ pub(super) fn declared(args: &Args, host: &mut Host) -> Result<Vec<Json>, Module
     Ok(found.into_iter().flat_map(items).filter(|document| !document.is_null()).collect())
 }
 
-/// Returns the items of a `…List` document, filling in the `kind` and `apiVersion` that they omit; any other document is returned alone.
+/// Returns the items of a `…List` document, filling in the `kind` and `apiVersion` that they omit;
+/// any other document is returned alone.
 fn items(document: Json) -> Vec<Json> {
     let kind = document["kind"].as_str().and_then(|kind| kind.strip_suffix("List"));
-    let (Some(kind), Some(items)) = (kind, document["items"].as_array()) else { return vec![document] };
+    let (Some(kind), Some(items)) = (kind, document["items"].as_array()) else {
+        return vec![document];
+    };
     let whole = |item: &Json| {
         let mut item = item.clone();
         if !kind.is_empty() && item["kind"].is_null() {
@@ -70,11 +86,20 @@ pub(super) fn text(json: &Json) -> Option<String> {
     json.as_str().filter(|text| !text.is_empty()).map(str::to_string)
 }
 
-/// Returns the name suffix for `append_hash`: ten characters of the content's SHA-256, with those that could form words replaced.
+/// Returns the name suffix for `append_hash`: ten characters of the content's SHA-256, with those
+/// that could form words replaced.
 pub(super) fn digest(kind: &str, name: &str, definition: &Json) -> String {
-    let sorted =
-        |value: &Json| value.as_object().map(|all| all.iter().collect::<BTreeMap<_, _>>()).map_or_else(|| json!(""), |all| json!(all));
-    let mut content = BTreeMap::from([("data", sorted(&definition["data"])), ("kind", json!(kind)), ("name", json!(name))]);
+    let sorted = |value: &Json| {
+        value
+            .as_object()
+            .map(|all| all.iter().collect::<BTreeMap<_, _>>())
+            .map_or_else(|| json!(""), |all| json!(all))
+    };
+    let mut content = BTreeMap::from([
+        ("data", sorted(&definition["data"])),
+        ("kind", json!(kind)),
+        ("name", json!(name)),
+    ]);
     if kind == "Secret" {
         content.insert("type", json!(definition["type"].as_str().unwrap_or_default()));
     }
@@ -87,7 +112,8 @@ pub(super) fn digest(kind: &str, name: &str, definition: &Json) -> String {
     for c in json!(content).to_string().chars() {
         match c {
             ' '..='~' => ascii.push(c),
-            _ => ascii.extend(c.encode_utf16(&mut [0; 2]).iter().map(|unit| format!("\\u{unit:04x}"))),
+            _ => ascii
+                .extend(c.encode_utf16(&mut [0; 2]).iter().map(|unit| format!("\\u{unit:04x}"))),
         }
     }
     let hex = host::formats::digest::hex("sha256", ascii.as_bytes()).unwrap_or_default();
@@ -101,10 +127,12 @@ pub(super) fn encode(kind: &str, title: &str, body: &mut Json) -> Result<(), Mod
     if kind != "Secret" || !body["stringData"].is_object() {
         return Ok(());
     }
-    let plain = body.as_object_mut().and_then(|body| body.shift_remove("stringData")).unwrap_or_default();
+    let plain =
+        body.as_object_mut().and_then(|body| body.shift_remove("stringData")).unwrap_or_default();
     for (key, value) in plain.as_object().into_iter().flatten() {
         let Some(text) = value.as_str() else {
-            let failure = Failure::new(format!("Secret {title}: `stringData.{key}` has to be a text"));
+            let failure =
+                Failure::new(format!("Secret {title}: `stringData.{key}` has to be a text"));
             return Err(failure.hint("put it between quotes").into());
         };
         if !body["data"].is_object() {
@@ -118,7 +146,11 @@ pub(super) fn encode(kind: &str, title: &str, body: &mut Json) -> Result<(), Mod
 /// Redacts the values of the Secret `body`, plain and Base64, from a message of the server.
 pub(super) fn without_content(words: &str, body: &Json) -> String {
     let mut content = Vec::new();
-    for value in ["data", "stringData"].iter().flat_map(|part| body[part].as_object().into_iter().flatten()).map(|(_, value)| value) {
+    for value in ["data", "stringData"]
+        .iter()
+        .flat_map(|part| body[part].as_object().into_iter().flatten())
+        .map(|(_, value)| value)
+    {
         let text = value.as_str().map_or_else(|| value.to_string(), str::to_string);
         content.extend(STANDARD.decode(&text).ok().and_then(|plain| String::from_utf8(plain).ok()));
         content.push(text);
@@ -127,9 +159,9 @@ pub(super) fn without_content(words: &str, body: &Json) -> String {
     let cover = |words: String, text: &String| match text.trim() {
         "" => words,
         // A short value would also match inside unrelated words.
-        short if short.len() < 4 => {
-            words.replace(&format!("Value:{short}}}"), "Value:(sensitive)}").replace(&format!("{short:?}"), "(sensitive)")
-        }
+        short if short.len() < 4 => words
+            .replace(&format!("Value:{short}}}"), "Value:(sensitive)}")
+            .replace(&format!("{short:?}"), "(sensitive)"),
         long => words.replace(long, "(sensitive)"),
     };
     content.iter().fold(words.to_string(), cover)

@@ -56,7 +56,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut api = Api::new(args.cluster(host)?);
     let Some(kind) = api.kind(&args.api_version, &args.kind, host)? else {
         if planned::kind(&args.api_version, &args.kind, &api, host).is_some() {
-            return Err(ModuleError::Unknown(format!("{}, a kind that this plan makes", args.kind)));
+            return Err(ModuleError::Unknown(format!(
+                "{}, a kind that this plan makes",
+                args.kind
+            )));
         }
         return Ok(Outcome::new().with("resources", Value::list([])).with("api_found", false));
     };
@@ -69,7 +72,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             // Without a namespace, a namespaced object is found through a field selector on its
             // name instead.
             Some(name) if !kind.namespaced || !namespace.is_empty() => {
-                let object = Object { kind: kind.clone(), namespace: namespace.clone(), name: name.clone() };
+                let object =
+                    Object { kind: kind.clone(), namespace: namespace.clone(), name: name.clone() };
                 Ok(api.object(&object, host)?.into_iter().collect())
             }
             name => {
@@ -84,23 +88,35 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("resources", Value::list(resources)).with("api_found", true))
 }
 
-/// Polls `look` until it finds at least one object and all are ready, and returns them. Fails after `wait_timeout`.
+/// Polls `look` until it finds at least one object and all are ready, and returns them. Fails after
+/// `wait_timeout`.
 fn wait_until_ready(
     args: &Args,
     host: &mut Host,
     look: &dyn Fn(&mut Host) -> Result<Vec<Json>, ModuleError>,
 ) -> Result<Vec<Json>, ModuleError> {
-    let text = |name: &str| args.wait_condition.as_ref().and_then(|given| given.get(name)).map(ToString::to_string);
-    let condition =
-        text("type").map(|kind| Condition { kind, status: text("status").unwrap_or_else(|| "True".into()), reason: text("reason") });
-    let patience =
-        Patience { delay: Duration::ZERO, timeout: Duration::from_secs(args.wait_timeout), interval: Duration::from_secs(args.wait_sleep) };
+    let text = |name: &str| {
+        args.wait_condition.as_ref().and_then(|given| given.get(name)).map(ToString::to_string)
+    };
+    let condition = text("type").map(|kind| Condition {
+        kind,
+        status: text("status").unwrap_or_else(|| "True".into()),
+        reason: text("reason"),
+    });
+    let patience = Patience {
+        delay: Duration::ZERO,
+        timeout: Duration::from_secs(args.wait_timeout),
+        interval: Duration::from_secs(args.wait_sleep),
+    };
     let what = format!("whether there is a {} that is ready", args.kind);
     let found = host.wait_until(patience, &what, |host| {
         let found = look(host)?;
-        Ok((!found.is_empty() && found.iter().all(|object| ready(object, condition.as_ref()))).then_some(found))
+        Ok((!found.is_empty() && found.iter().all(|object| ready(object, condition.as_ref())))
+            .then_some(found))
     })?;
     found.ok_or_else(|| {
-        Failure::new(format!("no {} is ready after {} seconds", args.kind, args.wait_timeout)).with("api_found", true).into()
+        Failure::new(format!("no {} is ready after {} seconds", args.kind, args.wait_timeout))
+            .with("api_found", true)
+            .into()
     })
 }

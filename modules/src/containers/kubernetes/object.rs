@@ -15,7 +15,9 @@ use host::processes::wait::Patience;
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
-use removal::{is_leaving, leaves_with_its_namespace, prune, remove, remove_all, still_there, wait_gone};
+use removal::{
+    is_leaving, leaves_with_its_namespace, prune, remove, remove_all, still_there, wait_gone,
+};
 use serde_json::{Value as Json, json};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -137,7 +139,12 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    if args.delete_all && args.state == State::Absent && args.name.is_none() && args.src.is_none() && args.resource_definition.is_none() {
+    if args.delete_all
+        && args.state == State::Absent
+        && args.name.is_none()
+        && args.src.is_none()
+        && args.resource_definition.is_none()
+    {
         return remove_all(args, host);
     }
     if args.prune == args.label_selectors.is_empty() {
@@ -146,11 +153,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         } else {
             "k8s: `label_selectors` are for `prune`"
         };
-        return Err(Failure::new(why).hint("e.g. `prune: true` with `label_selectors: [app=shop]`").into());
+        return Err(Failure::new(why)
+            .hint("e.g. `prune: true` with `label_selectors: [app=shop]`")
+            .into());
     }
     let declared = declared(args, host)?;
     let mut api = Api::new(args.cluster(host)?);
-    let (mut results, mut failures, mut kept, mut open) = (Vec::new(), Vec::new(), Vec::new(), None);
+    let (mut results, mut failures, mut kept, mut open) =
+        (Vec::new(), Vec::new(), Vec::new(), None);
     for definition in &declared {
         let began = Instant::now();
         let done = match generate_name_prefix(args, definition) {
@@ -175,11 +185,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Ok(result) => {
                 let mut result = result.as_map().cloned().unwrap_or_default();
                 if args.wait {
-                    result.insert(Value::str("duration"), Value::Int(began.elapsed().as_secs() as i64));
+                    result.insert(
+                        Value::str("duration"),
+                        Value::Int(began.elapsed().as_secs() as i64),
+                    );
                 }
                 results.push(Value::from(result));
             }
-            Err(ModuleError::Failed(failure)) if args.continue_on_error => failures.push(failure.message),
+            Err(ModuleError::Failed(failure)) if args.continue_on_error => {
+                failures.push(failure.message)
+            }
             // Continue planning the remaining objects.
             Err(ModuleError::Unknown(why)) => drop(open.get_or_insert(why)),
             Err(halt) => return Err(halt),
@@ -194,12 +209,22 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.prune {
         prune(args, &kept, &mut api, host)?;
     }
-    let result = if results.len() == 1 { results.remove(0) } else { Value::map([("results", Value::list(results))]) };
+    let result = if results.len() == 1 {
+        results.remove(0)
+    } else {
+        Value::map([("results", Value::list(results))])
+    };
     Ok(Outcome::new().with("result", result))
 }
 
-/// Resolves a definition to its kind, namespace and name. Returns `None` with `state: absent` if the kind does not exist.
-fn object(args: &Args, definition: &Json, api: &mut Api, host: &mut Host) -> Result<Option<Object>, ModuleError> {
+/// Resolves a definition to its kind, namespace and name. Returns `None` with `state: absent` if
+/// the kind does not exist.
+fn object(
+    args: &Args,
+    definition: &Json,
+    api: &mut Api,
+    host: &mut Host,
+) -> Result<Option<Object>, ModuleError> {
     let Some(mut name) = text(&definition["metadata"]["name"]).or_else(|| args.name.clone()) else {
         return Err(incomplete_definition_error(definition));
     };
@@ -213,10 +238,13 @@ fn object(args: &Args, definition: &Json, api: &mut Api, host: &mut Host) -> Res
 /// Declares an object absent whose kind no longer exists.
 fn declare_absent(args: &Args, definition: &Json, api: &Api, host: &mut Host) {
     let metadata = &definition["metadata"];
-    if let (Some(kind), Some(name)) =
-        (text(&definition["kind"]).or_else(|| args.kind.clone()), text(&metadata["name"]).or_else(|| args.name.clone()))
-    {
-        let namespace = text(&metadata["namespace"]).or_else(|| args.namespace.clone()).unwrap_or_else(|| api.namespace().to_owned());
+    if let (Some(kind), Some(name)) = (
+        text(&definition["kind"]).or_else(|| args.kind.clone()),
+        text(&metadata["name"]).or_else(|| args.name.clone()),
+    ) {
+        let namespace = text(&metadata["namespace"])
+            .or_else(|| args.namespace.clone())
+            .unwrap_or_else(|| api.namespace().to_owned());
         // It is no longer known whether the kind was namespaced, so declare both names.
         host.declare(&kind, format!("{namespace}/{name}"), true);
         host.declare(&kind, name, true);
@@ -229,10 +257,18 @@ fn incomplete_definition_error(definition: &Json) -> ModuleError {
     ModuleError::failed(format!("k8s: a definition needs `kind` and `metadata.name`: {shown}"))
 }
 
-/// Resolves a definition's kind and namespace. Returns `None` with `state: absent` if its custom kind does not exist or is being deleted.
-fn place(args: &Args, definition: &Json, api: &mut Api, host: &mut Host) -> Result<Option<(Kind, String)>, ModuleError> {
+/// Resolves a definition's kind and namespace. Returns `None` with `state: absent` if its custom
+/// kind does not exist or is being deleted.
+fn place(
+    args: &Args,
+    definition: &Json,
+    api: &mut Api,
+    host: &mut Host,
+) -> Result<Option<(Kind, String)>, ModuleError> {
     let version = text(&definition["apiVersion"]).unwrap_or_else(|| args.api_version.clone());
-    let kind_name = text(&definition["kind"]).or_else(|| args.kind.clone()).ok_or_else(|| incomplete_definition_error(definition))?;
+    let kind_name = text(&definition["kind"])
+        .or_else(|| args.kind.clone())
+        .ok_or_else(|| incomplete_definition_error(definition))?;
     if args.state == State::Absent && planned::goes(&version, &kind_name, api, host) {
         return Ok(None);
     }
@@ -253,24 +289,38 @@ fn place(args: &Args, definition: &Json, api: &mut Api, host: &mut Host) -> Resu
         return Err(host.premature(failure));
     };
     let given = || text(&definition["metadata"]["namespace"]).or_else(|| args.namespace.clone());
-    let namespace = if kind.namespaced { given().unwrap_or_else(|| api.namespace().to_string()) } else { String::new() };
+    let namespace = if kind.namespaced {
+        given().unwrap_or_else(|| api.namespace().to_string())
+    } else {
+        String::new()
+    };
     Ok(Some((kind, namespace)))
 }
 
 /// Returns the `generateName` prefix if the object is to be present and has no name.
 fn generate_name_prefix(args: &Args, definition: &Json) -> Option<String> {
     let metadata = &definition["metadata"];
-    let is_named = args.state != State::Present || args.name.is_some() || text(&metadata["name"]).is_some();
+    let is_named =
+        args.state != State::Present || args.name.is_some() || text(&metadata["name"]).is_some();
     text(&metadata["generateName"]).or_else(|| args.generate_name.clone()).filter(|_| !is_named)
 }
 
-/// Creates an object that the server names from `prefix`, and returns it; unknown in a plan. Does nothing in a drift check.
-fn create_with_generated_name(args: &Args, definition: &Json, prefix: &str, api: &mut Api, host: &mut Host) -> Result<Value, ModuleError> {
+/// Creates an object that the server names from `prefix`, and returns it; unknown in a plan. Does
+/// nothing in a drift check.
+fn create_with_generated_name(
+    args: &Args,
+    definition: &Json,
+    prefix: &str,
+    api: &mut Api,
+    host: &mut Host,
+) -> Result<Value, ModuleError> {
     if host.is_remembering() {
         // Every apply creates a new object, so a missing one is not drift.
         return Ok(Value::map::<&str>([]));
     }
-    let Some((kind, namespace)) = place(args, definition, api, host)? else { return Err(incomplete_definition_error(definition)) };
+    let Some((kind, namespace)) = place(args, definition, api, host)? else {
+        return Err(incomplete_definition_error(definition));
+    };
     let object = Object { kind, namespace, name: format!("{prefix}…") };
     let mut body = definition.clone();
     body["apiVersion"] = json!(object.kind.api_version);
@@ -292,12 +342,19 @@ fn create_with_generated_name(args: &Args, definition: &Json, prefix: &str, api:
 
 /// Applies, patches or deletes one object according to `state`, waits if requested, and returns its
 /// `result`.
-fn converge_object(args: &Args, object: &Object, definition: &Json, api: &Api, host: &mut Host) -> Result<Value, ModuleError> {
+fn converge_object(
+    args: &Args,
+    object: &Object,
+    definition: &Json,
+    api: &Api,
+    host: &mut Host,
+) -> Result<Value, ModuleError> {
     let (kind, title) = (object.kind.kind.as_str(), object.title());
     let known = planned::recall(object, api, host);
     let space = space(object, api, host);
     let is_asked_for = known.is_none() && space == Space::Stays && !object.kind.is_planned;
-    let mut there = if is_asked_for { api.object(object, host)?.unwrap_or_default() } else { Json::Null };
+    let mut there =
+        if is_asked_for { api.object(object, host)?.unwrap_or_default() } else { Json::Null };
     let mut now = there.clone();
     if let Some(known) = &known {
         (there, now) = (known.there.clone(), known.now.clone());
@@ -318,7 +375,9 @@ fn converge_object(args: &Args, object: &Object, definition: &Json, api: &Api, h
     let mut is_in_the_way = known.is_some() && !there.is_null() && now.is_null();
     if is_leaving(&now) {
         host.warn(format!("{kind} {title} is being removed: it is made anew once it is gone"));
-        if !wait(args, host, "whether it is gone", |host| Ok(api.object(object, host)?.is_none().then_some(())))? {
+        if !wait(args, host, "whether it is gone", |host| {
+            Ok(api.object(object, host)?.is_none().then_some(()))
+        })? {
             return Err(still_there(args, object));
         }
         is_in_the_way = api.object(object, host)?.is_some();
@@ -354,7 +413,8 @@ fn converge_object(args: &Args, object: &Object, definition: &Json, api: &Api, h
         (false, false) => {
             let mut tried = api.try_out(object, write, &body, host);
             for media in media(args).into_iter().skip(1).filter(|_| args.state == State::Patched) {
-                if matches!(&tried, Err(ModuleError::Failed(failure)) if failure.returns.get("status") == Some(&Value::Int(415))) {
+                if matches!(&tried, Err(ModuleError::Failed(failure)) if failure.returns.get("status") == Some(&Value::Int(415)))
+                {
                     write.media = media;
                     tried = api.try_out(object, write, &body, host);
                 }
@@ -385,15 +445,22 @@ fn converge_object(args: &Args, object: &Object, definition: &Json, api: &Api, h
             Ok((!made.is_null() && ready(&made, condition.as_ref())).then_some(()))
         })?;
         if !found {
-            let why = api.trouble(object, &made, host).map(|why| format!(". {why}")).unwrap_or_default();
-            let message = format!("{kind} {title}: Resource apply timed out: not ready after {} seconds{why}", args.wait_timeout);
-            return Err(Failure::new(message).with("result", returned(&made, &args.hidden_fields)).into());
+            let why =
+                api.trouble(object, &made, host).map(|why| format!(". {why}")).unwrap_or_default();
+            let message = format!(
+                "{kind} {title}: Resource apply timed out: not ready after {} seconds{why}",
+                args.wait_timeout
+            );
+            return Err(Failure::new(message)
+                .with("result", returned(&made, &args.hidden_fields))
+                .into());
         }
     }
     Ok(returned(&made, &args.hidden_fields))
 }
 
-/// Removes from a Service's dry-run result the node ports that the server picked for it, as the real apply picks others.
+/// Removes from a Service's dry-run result the node ports that the server picked for it, as the
+/// real apply picks others.
 fn without_allocated(mut tried: Json, there: &Json, body: &Json) -> Json {
     let is_drawn = |place: &str| there.pointer(place).is_none() && body.pointer(place).is_none();
     if tried["kind"] == "Service" {
@@ -412,12 +479,27 @@ fn without_allocated(mut tried: Json, there: &Json, body: &Json) -> Json {
 
 /// Waits until the server serves the kinds of a new CustomResourceDefinition, which takes a moment.
 fn await_kinds(definition: &Json, api: &Api, host: &mut Host) -> Result<(), ModuleError> {
-    let patience = Patience { delay: Duration::ZERO, timeout: Duration::from_secs(30), interval: Duration::from_millis(200) };
+    let patience = Patience {
+        delay: Duration::ZERO,
+        timeout: Duration::from_secs(30),
+        interval: Duration::from_millis(200),
+    };
     let spec = &definition["spec"];
     let name = spec["names"]["kind"].as_str().unwrap_or_default();
-    for version in spec["versions"].as_array().into_iter().flatten().filter(|version| version["served"] != false) {
-        let version = format!("{}/{}", spec["group"].as_str().unwrap_or_default(), version["name"].as_str().unwrap_or_default());
-        let served = host.wait_until(patience, "whether the kind is there", |host| Ok(api.serves(&version, name, host)?.then_some(())));
+    for version in spec["versions"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter(|version| version["served"] != false)
+    {
+        let version = format!(
+            "{}/{}",
+            spec["group"].as_str().unwrap_or_default(),
+            version["name"].as_str().unwrap_or_default()
+        );
+        let served = host.wait_until(patience, "whether the kind is there", |host| {
+            Ok(api.serves(&version, name, host)?.then_some(()))
+        });
         // Ignore a timeout: an object of this kind will report its own error. A plan does not wait.
         if let Err(halt @ ModuleError::Failed(_)) = served {
             return Err(halt);
@@ -426,18 +508,29 @@ fn await_kinds(definition: &Json, api: &Api, host: &mut Host) -> Result<(), Modu
     Ok(())
 }
 
-/// Builds the query string of a write: `fieldManager`, and `force` if conflicts are to be overridden.
+/// Builds the query string of a write: `fieldManager`, and `force` if conflicts are to be
+/// overridden.
 fn query(args: &Args, there: &Json, body: &Json, host: &Host) -> String {
     let given = |name: &str| args.server_side_apply.as_ref().and_then(|given| given.get(name));
-    let manager = given("field_manager").map_or_else(|| manager(&host.declarer, there, body), ToString::to_string);
-    let force = args.server_side_apply.is_none() || given("force_conflicts").is_some_and(Value::truthy);
+    let manager = given("field_manager")
+        .map_or_else(|| manager(&host.declarer, there, body), ToString::to_string);
+    let force =
+        args.server_side_apply.is_none() || given("force_conflicts").is_some_and(Value::truthy);
     let applies = args.state == State::Present && !args.force;
-    format!("fieldManager={}{}", escaped(&manager), if applies && force { "&force=true" } else { "" })
+    format!(
+        "fieldManager={}{}",
+        escaped(&manager),
+        if applies && force { "&force=true" } else { "" }
+    )
 }
 
 /// Returns the media types for `merge_type`, in order.
 fn media(args: &Args) -> Vec<&'static str> {
-    let given = if args.merge_type.is_empty() { &[Merge::Strategic, Merge::Merge][..] } else { &args.merge_type };
+    let given = if args.merge_type.is_empty() {
+        &[Merge::Strategic, Merge::Merge][..]
+    } else {
+        &args.merge_type
+    };
     let media = |merge: &Merge| match merge {
         Merge::Json => "application/json-patch+json",
         Merge::Merge => "application/merge-patch+json",
@@ -446,7 +539,8 @@ fn media(args: &Args) -> Vec<&'static str> {
     given.iter().map(media).collect()
 }
 
-/// Chooses the HTTP method and media type: a patch for `state: patched`, POST or PUT with `force`, otherwise server-side apply.
+/// Chooses the HTTP method and media type: a patch for `state: patched`, POST or PUT with `force`,
+/// otherwise server-side apply.
 fn write_method<'a>(args: &Args, there: &Json, query: &'a str) -> Write<'a> {
     match (args.state, args.force) {
         (State::Patched, _) => Write { method: "PATCH", media: media(args)[0], query },
@@ -464,7 +558,8 @@ fn wait(
     what: &str,
     check: impl FnMut(&mut Host) -> Result<Option<()>, ModuleError>,
 ) -> Result<bool, ModuleError> {
-    let (timeout, interval) = (Duration::from_secs(args.wait_timeout), Duration::from_secs(args.wait_sleep));
+    let (timeout, interval) =
+        (Duration::from_secs(args.wait_timeout), Duration::from_secs(args.wait_sleep));
     match host.wait_until(Patience { delay: Duration::ZERO, timeout, interval }, what, check) {
         Ok(found) => Ok(found.is_some()),
         Err(ModuleError::Unknown(_)) => Ok(true),
@@ -476,7 +571,11 @@ fn condition(args: &Args) -> Result<Option<Condition>, ModuleError> {
     let Some(given) = &args.wait_condition else { return Ok(None) };
     let text = |name: &str| given.get(name).map(ToString::to_string);
     let kind = text("type").ok_or_else(|| ModuleError::failed("wait_condition needs `type`"))?;
-    Ok(Some(Condition { kind, status: text("status").unwrap_or_else(|| "True".into()), reason: text("reason") }))
+    Ok(Some(Condition {
+        kind,
+        status: text("status").unwrap_or_else(|| "True".into()),
+        reason: text("reason"),
+    }))
 }
 
 #[cfg(test)]

@@ -17,17 +17,25 @@ pub(super) fn is_task(manager: &str) -> bool {
 /// `engine-DECLARER`. A renamed or moved task adopts an existing manager if it declares most of
 /// that manager's fields; otherwise the fields that it drops would never be removed.
 pub(super) fn manager(declarer: &str, there: &Json, body: &Json) -> String {
-    let own = if declarer.is_empty() { MANAGER.to_string() } else { format!("{MANAGER}-{declarer}") };
+    let own =
+        if declarer.is_empty() { MANAGER.to_string() } else { format!("{MANAGER}-{declarer}") };
     let all = there["metadata"]["managedFields"].as_array().into_iter().flatten();
     let tasks: Vec<(&str, &Json)> = all
         .filter(|entry| entry["operation"] == "Apply")
-        .filter_map(|entry| Some((entry["manager"].as_str().filter(|manager| is_task(manager))?, &entry["fieldsV1"])))
+        .filter_map(|entry| {
+            Some((
+                entry["manager"].as_str().filter(|manager| is_task(manager))?,
+                &entry["fieldsV1"],
+            ))
+        })
         .collect();
     if tasks.iter().any(|(manager, _)| *manager == own) {
         return own;
     }
     let shares = tasks.into_iter().map(|(manager, fields)| (manager, share(fields, body)));
-    let most = shares.filter(|(_, (declared, all))| declared * 2 > *all).max_by_key(|(_, (declared, _))| *declared);
+    let most = shares
+        .filter(|(_, (declared, all))| declared * 2 > *all)
+        .max_by_key(|(_, (declared, _))| *declared);
     most.map_or(own, |(manager, _)| manager.to_string())
 }
 
@@ -36,26 +44,32 @@ pub(super) fn manager(declarer: &str, there: &Json, body: &Json) -> String {
 /// annotations.
 fn share(fields: &Json, body: &Json) -> (usize, usize) {
     let Some(fields) = fields.as_object() else { return (0, 0) };
-    let content: Map<String, Json> = fields.iter().filter(|(name, _)| *name != "f:metadata").map(|(n, f)| (n.clone(), f.clone())).collect();
+    let content: Map<String, Json> = fields
+        .iter()
+        .filter(|(name, _)| *name != "f:metadata")
+        .map(|(n, f)| (n.clone(), f.clone()))
+        .collect();
     count_declared_leaves(if content.is_empty() { fields } else { &content }, Some(body))
 }
 
-/// Returns how many leaves of a `fieldsV1` tree exist in `declared`, and how many leaves there are in all.
+/// Returns how many leaves of a `fieldsV1` tree exist in `declared`, and how many leaves there are
+/// in all.
 fn count_declared_leaves(fields: &Map<String, Json>, declared: Option<&Json>) -> (usize, usize) {
     let (mut shared, mut all) = (0, 0);
     for (step, below) in fields.iter().filter(|(step, _)| *step != ".") {
         let part = declared.and_then(|declared| at(declared, step));
-        let (more, total) = match below.as_object().filter(|below| below.keys().any(|step| step != ".")) {
-            Some(below) => count_declared_leaves(below, part),
-            None => (usize::from(part.is_some()), 1),
-        };
+        let (more, total) =
+            match below.as_object().filter(|below| below.keys().any(|step| step != ".")) {
+                Some(below) => count_declared_leaves(below, part),
+                None => (usize::from(part.is_some()), 1),
+            };
         (shared, all) = (shared + more, all + total);
     }
     (shared, all)
 }
 
-/// Follows one `fieldsV1` path step into a value: `f:NAME` is a field, `k:KEYS` the list item with these keys, `v:VALUE` the list item
-/// equal to it.
+/// Follows one `fieldsV1` path step into a value: `f:NAME` is a field, `k:KEYS` the list item with
+/// these keys, `v:VALUE` the list item equal to it.
 fn at<'a>(value: &'a Json, step: &str) -> Option<&'a Json> {
     let (kind, rest) = step.split_once(':')?;
     let known = || serde_json::from_str::<Json>(rest).ok();
@@ -65,7 +79,9 @@ fn at<'a>(value: &'a Json, step: &str) -> Option<&'a Json> {
             let keys = known()?;
             // A key that the definition omits has its default value, so treat it as matching.
             let is_it = |item: &&Json| {
-                keys.as_object().is_some_and(|keys| keys.iter().all(|(key, value)| item[key].is_null() || item[key] == *value))
+                keys.as_object().is_some_and(|keys| {
+                    keys.iter().all(|(key, value)| item[key].is_null() || item[key] == *value)
+                })
             };
             value.as_array()?.iter().find(is_it)
         }
@@ -92,18 +108,33 @@ mod tests {
         let a = || json!({"f:metadata": {"f:labels": {"f:app": {}}}, "f:data": {"f:a": {}}});
         let body = |data: Json| json!({"metadata": {"labels": {"app": "shop"}}, "data": data});
         assert_eq!(manager("1", &Json::Null, &body(json!({"a": "1"}))), "engine-1");
-        assert_eq!(manager("2", &there(&[("engine-1", a())]), &body(json!({"b": "1"}))), "engine-2", "another part");
-        assert_eq!(manager("1", &there(&[("engine-1", a())]), &body(json!({"b": "1"}))), "engine-1", "another key of the same task");
+        assert_eq!(
+            manager("2", &there(&[("engine-1", a())]), &body(json!({"b": "1"}))),
+            "engine-2",
+            "another part"
+        );
+        assert_eq!(
+            manager("1", &there(&[("engine-1", a())]), &body(json!({"b": "1"}))),
+            "engine-1",
+            "another key of the same task"
+        );
         assert_eq!(
             manager("9", &there(&[("engine-1", a())]), &body(json!({"a": "2", "b": "1"}))),
             "engine-1",
             "the same task by another name"
         );
-        assert_eq!(manager("1", &there(&[("engine", a()), ("kubectl", a())]), &body(json!({"a": "2"}))), "engine", "of an earlier version");
-        let ports =
-            json!({"f:spec": {"f:replicas": {}, "f:ports": {".": {}, "k:{\"port\":80,\"protocol\":\"TCP\"}": {".": {}, "f:port": {}}}}});
+        assert_eq!(
+            manager("1", &there(&[("engine", a()), ("kubectl", a())]), &body(json!({"a": "2"}))),
+            "engine",
+            "of an earlier version"
+        );
+        let ports = json!({"f:spec": {"f:replicas": {}, "f:ports": {".": {}, "k:{\"port\":80,\"protocol\":\"TCP\"}": {".": {}, "f:port": {}}}}});
         let whole = json!({"spec": {"replicas": 1, "ports": [{"port": 80}]}});
         assert_eq!(manager("2", &there(&[("engine-1", ports.clone())]), &whole), "engine-1");
-        assert_eq!(manager("2", &there(&[("engine-1", ports)]), &json!({"spec": {"replicas": 1}})), "engine-2", "a small part of it");
+        assert_eq!(
+            manager("2", &there(&[("engine-1", ports)]), &json!({"spec": {"replicas": 1}})),
+            "engine-2",
+            "a small part of it"
+        );
     }
 }

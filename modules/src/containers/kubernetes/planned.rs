@@ -24,8 +24,8 @@ pub(super) enum Space {
     Goes,
 }
 
-/// Returns the key under which a plan remembers objects of this kind. It includes the server's URL, as several clusters may use the same
-/// names.
+/// Returns the key under which a plan remembers objects of this kind. It includes the server's URL,
+/// as several clusters may use the same names.
 fn overlay_key(kind: &Kind, api: &Api) -> String {
     format!("{}/{} of {}", kind.api_version, kind.kind, api.url())
 }
@@ -36,7 +36,8 @@ fn read(known: &Value) -> Foreseen {
     Foreseen { there: known["there"].clone(), now: known["now"].clone() }
 }
 
-/// Returns an object's live and planned state if earlier tasks of this plan change it, otherwise `None`.
+/// Returns an object's live and planned state if earlier tasks of this plan change it, otherwise
+/// `None`.
 pub(super) fn recall(object: &Object, api: &Api, host: &mut Host) -> Option<Foreseen> {
     host.remembered(&overlay_key(&object.kind, api), &object.title()).map(|known| read(&known))
 }
@@ -61,8 +62,18 @@ pub(super) fn space(object: &Object, api: &Api, host: &mut Host) -> Space {
 
 /// Returns true if the plan changes any matching object, so that the server's current response
 /// would be outdated.
-pub(super) fn changes(kind: &Kind, namespace: &str, name: Option<&str>, api: &Api, host: &mut Host) -> bool {
-    let object = Object { kind: kind.clone(), namespace: namespace.to_string(), name: name.unwrap_or_default().to_string() };
+pub(super) fn changes(
+    kind: &Kind,
+    namespace: &str,
+    name: Option<&str>,
+    api: &Api,
+    host: &mut Host,
+) -> bool {
+    let object = Object {
+        kind: kind.clone(),
+        namespace: namespace.to_string(),
+        name: name.unwrap_or_default().to_string(),
+    };
     if !namespace.is_empty() && space(&object, api, host) != Space::Stays {
         return true;
     }
@@ -71,7 +82,10 @@ pub(super) fn changes(kind: &Kind, namespace: &str, name: Option<&str>, api: &Ap
     }
     // Without a namespace or a name, several planned objects may match.
     let (inside, called) = (format!("{namespace}/"), format!("/{}", object.name));
-    let is_meant = |title: &str| (namespace.is_empty() || title.starts_with(&inside)) && (name.is_none() || title.ends_with(&called));
+    let is_meant = |title: &str| {
+        (namespace.is_empty() || title.starts_with(&inside))
+            && (name.is_none() || title.ends_with(&called))
+    };
     host.overlay().states_of(&overlay_key(kind, api)).any(|(title, _)| is_meant(title))
 }
 
@@ -81,18 +95,25 @@ pub(super) fn kind(api_version: &str, name: &str, api: &Api, host: &mut Host) ->
     let mut all = host.overlay().states_of(&definitions).map(|(_, known)| read(known).now);
     let definition = all.find(|definition| is_defined(definition, api_version, name))?;
     let (spec, names) = (&definition["spec"], &definition["spec"]["names"]);
-    Some(Kind::planned(api_version, names["kind"].as_str()?, names["plural"].as_str()?, spec["scope"] == "Namespaced"))
+    Some(Kind::planned(
+        api_version,
+        names["kind"].as_str()?,
+        names["plural"].as_str()?,
+        spec["scope"] == "Namespaced",
+    ))
 }
 
 /// Returns true if this plan or this task deletes the kind's CustomResourceDefinition.
 pub(super) fn goes(api_version: &str, name: &str, api: &Api, host: &mut Host) -> bool {
     let definitions = overlay_key(&Kind::definition(), api);
-    let is_removed = |known: Foreseen| known.now.is_null() && is_defined(&known.there, api_version, name);
-    api.is_given_up(api_version, name) || host.overlay().states_of(&definitions).any(|(_, known)| is_removed(read(known)))
+    let is_removed =
+        |known: Foreseen| known.now.is_null() && is_defined(&known.there, api_version, name);
+    api.is_given_up(api_version, name)
+        || host.overlay().states_of(&definitions).any(|(_, known)| is_removed(read(known)))
 }
 
-/// Predicts an object by a three-way merge: applies what the dry run changed from the live `there` to `tried` onto `now`, its state after
-/// earlier tasks of the plan.
+/// Predicts an object by a three-way merge: applies what the dry run changed from the live `there`
+/// to `tried` onto `now`, its state after earlier tasks of the plan.
 pub(super) fn rebased(there: &Json, tried: &Json, now: &Json) -> Json {
     if there == now || now.is_null() {
         return tried.clone();
@@ -102,16 +123,24 @@ pub(super) fn rebased(there: &Json, tried: &Json, now: &Json) -> Json {
     }
     match (there, tried, now) {
         (Json::Object(old), Json::Object(new), Json::Object(planned)) => {
-            let names = planned.keys().chain(new.keys().filter(|name| !planned.contains_key(*name)));
+            let names =
+                planned.keys().chain(new.keys().filter(|name| !planned.contains_key(*name)));
             let part = |name: &String| match (old.get(name), new.get(name), planned.get(name)) {
                 (Some(old), Some(new), Some(planned)) => Some(rebased(old, new, planned)),
                 (old, new, planned) if old == new => planned.cloned(),
                 (_, new, _) => new.cloned(),
             };
-            names.filter_map(|name| Some((name.clone(), part(name)?))).collect::<serde_json::Map<_, _>>().into()
+            names
+                .filter_map(|name| Some((name.clone(), part(name)?)))
+                .collect::<serde_json::Map<_, _>>()
+                .into()
         }
-        (Json::Array(old), Json::Array(new), Json::Array(planned)) if [old, new, planned].iter().all(|list| are_named(list)) => {
-            let find = |list: &[Json], name: &Json| list.iter().find(|item| item["name"] == *name).cloned();
+        (Json::Array(old), Json::Array(new), Json::Array(planned))
+            if [old, new, planned].iter().all(|list| are_named(list)) =>
+        {
+            let find = |list: &[Json], name: &Json| {
+                list.iter().find(|item| item["name"] == *name).cloned()
+            };
             let mut all: Vec<Json> = Vec::new();
             for item in new {
                 all.push(match (find(old, &item["name"]), find(planned, &item["name"])) {
@@ -119,7 +148,14 @@ pub(super) fn rebased(there: &Json, tried: &Json, now: &Json) -> Json {
                     _ => item.clone(),
                 });
             }
-            all.extend(planned.iter().filter(|item| find(old, &item["name"]).is_none() && find(new, &item["name"]).is_none()).cloned());
+            all.extend(
+                planned
+                    .iter()
+                    .filter(|item| {
+                        find(old, &item["name"]).is_none() && find(new, &item["name"]).is_none()
+                    })
+                    .cloned(),
+            );
             all.into()
         }
         _ => tried.clone(),
@@ -136,8 +172,7 @@ mod tests {
 
     #[test]
     fn one_change_after_another() {
-        let there =
-            json!({"spec": {"replicas": 1, "containers": [{"name": "web", "image": "a", "ports": [1]}]}, "data": {"a": "1", "b": "2"}});
+        let there = json!({"spec": {"replicas": 1, "containers": [{"name": "web", "image": "a", "ports": [1]}]}, "data": {"a": "1", "b": "2"}});
         let mut planned = there.clone();
         planned["spec"]["replicas"] = json!(3);
         planned["data"] = json!({"a": "1", "c": "3"});
@@ -145,7 +180,10 @@ mod tests {
         tried["spec"]["containers"][0]["env"] = json!(["D=4"]);
         let after = rebased(&there, &tried, &planned);
         let containers = json!([{"name": "web", "image": "a", "ports": [1], "env": ["D=4"]}]);
-        assert_eq!(after, json!({"spec": {"replicas": 3, "containers": containers}, "data": {"a": "1", "c": "3"}}));
+        assert_eq!(
+            after,
+            json!({"spec": {"replicas": 3, "containers": containers}, "data": {"a": "1", "c": "3"}})
+        );
         assert_eq!(rebased(&there, &there, &planned), planned);
         assert_eq!(rebased(&there, &planned, &there), planned);
     }

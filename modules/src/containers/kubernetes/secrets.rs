@@ -4,26 +4,33 @@
 use super::config::yaml;
 use protocol::value::{Map, Value};
 
-/// Returns a task's arguments with the data of Secrets and the credentials of an inline kubeconfig marked secret.
+/// Returns a task's arguments with the data of Secrets and the credentials of an inline kubeconfig
+/// marked secret.
 #[must_use]
 pub fn marked(mut args: Map) -> Map {
     let kind = args.get("kind").and_then(|kind| kind.as_str()).map(str::to_owned);
     for (name, value) in &mut args {
         match name.as_str() {
-            Some("resource_definition" | "definition" | "inline") => *value = definition(value, kind.as_deref()),
-            Some("kubeconfig" | "kubeconfig_path") if value.as_map().is_some() => *value = login(value),
+            Some("resource_definition" | "definition" | "inline") => {
+                *value = definition(value, kind.as_deref())
+            }
+            Some("kubeconfig" | "kubeconfig_path") if value.as_map().is_some() => {
+                *value = login(value)
+            }
             _ => {}
         }
     }
     args
 }
 
-/// Marks `data` and `stringData` of the Secrets in one or several definitions as secret. `kind` applies to a definition that names none.
+/// Marks `data` and `stringData` of the Secrets in one or several definitions as secret. `kind`
+/// applies to a definition that names none.
 fn definition(given: &Value, kind: Option<&str>) -> Value {
     match given {
         Value::Str(text) if text.contains("Secret") => match yaml(text) {
             Ok(all) => {
-                let all = Value::list(all.iter().map(|one| definition(&Value::from_json(one), kind)));
+                let all =
+                    Value::list(all.iter().map(|one| definition(&Value::from_json(one), kind)));
                 // Keep YAML that contains no Secret unchanged.
                 if all.has_secret() { all } else { given.clone() }
             }
@@ -31,14 +38,19 @@ fn definition(given: &Value, kind: Option<&str>) -> Value {
         },
         Value::List(all) => Value::list(all.iter().map(|one| definition(one, kind))),
         Value::Map(fields) => {
-            let own = fields.get("kind").and_then(|kind| kind.as_str()).or(kind).unwrap_or_default();
+            let own =
+                fields.get("kind").and_then(|kind| kind.as_str()).or(kind).unwrap_or_default();
             let is_secret = ["secret", "secrets"].contains(&own.to_lowercase().as_str());
             let mark = |(name, value): (&Value, &Value)| {
                 let value = match name.as_str() {
-                    Some("data" | "stringData") if is_secret && !matches!(value, Value::Null | Value::Unknown(_)) => {
+                    Some("data" | "stringData")
+                        if is_secret && !matches!(value, Value::Null | Value::Unknown(_)) =>
+                    {
                         value.clone().into_secret()
                     }
-                    Some("items") if own.ends_with("List") => definition(value, own.strip_suffix("List")),
+                    Some("items") if own.ends_with("List") => {
+                        definition(value, own.strip_suffix("List"))
+                    }
                     _ => value.clone(),
                 };
                 (name.clone(), value)
@@ -54,9 +66,15 @@ fn login(config: &Value) -> Value {
     match config {
         Value::List(all) => Value::list(all.iter().map(login)),
         Value::Map(fields) => {
-            let is_login = |name: &Value| matches!(name.as_str(), Some("token" | "password" | "client-key-data"));
-            let mark =
-                |(name, value): (&Value, &Value)| (name.clone(), if is_login(name) { value.clone().into_secret() } else { login(value) });
+            let is_login = |name: &Value| {
+                matches!(name.as_str(), Some("token" | "password" | "client-key-data"))
+            };
+            let mark = |(name, value): (&Value, &Value)| {
+                (
+                    name.clone(),
+                    if is_login(name) { value.clone().into_secret() } else { login(value) },
+                )
+            };
             fields.iter().map(mark).collect::<Map>().into()
         }
         other => other.clone(),
@@ -84,10 +102,21 @@ mod tests {
             json!({"kubeconfig": {"users": [{"name": "me", "user": {"token": "hunter2"}}]}}),
         ] {
             let args = Value::from(marked(Value::from_json(&given).as_map().unwrap().clone()));
-            assert!(args.has_secret() && !args.redacted().to_json().to_string().contains("hunter2"), "{given}");
-            assert_eq!(args.redacted().to_json().to_string().contains("open"), given.to_string().contains("open"), "{given}");
+            assert!(
+                args.has_secret() && !args.redacted().to_json().to_string().contains("hunter2"),
+                "{given}"
+            );
+            assert_eq!(
+                args.redacted().to_json().to_string().contains("open"),
+                given.to_string().contains("open"),
+                "{given}"
+            );
         }
-        let open = json!({"definition": "kind: Deployment\nspec: {imagePullSecrets: [{name: a}]}\n"});
-        assert_eq!(Value::from(marked(Value::from_json(&open).as_map().unwrap().clone())).to_json(), open);
+        let open =
+            json!({"definition": "kind: Deployment\nspec: {imagePullSecrets: [{name: a}]}\n"});
+        assert_eq!(
+            Value::from(marked(Value::from_json(&open).as_map().unwrap().clone())).to_json(),
+            open
+        );
     }
 }

@@ -28,7 +28,10 @@ impl Server {
             }
         });
         let server = Server { url, store, seen };
-        server.put("/api/v1/namespaces/shop", json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}}));
+        server.put(
+            "/api/v1/namespaces/shop",
+            json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}}),
+        );
         server
     }
 
@@ -53,19 +56,25 @@ impl Server {
 /// Reads one HTTP request, records it in `seen`, and answers it from the store.
 fn serve(stream: TcpStream, store: &mut Store, seen: &Mutex<Vec<String>>) -> std::io::Result<()> {
     let mut reader = BufReader::new(stream.try_clone()?);
-    let (mut first, mut line, mut length, mut media) = (String::new(), String::new(), 0, String::new());
+    let (mut first, mut line, mut length, mut media) =
+        (String::new(), String::new(), 0, String::new());
     reader.read_line(&mut first)?;
     let mut head = first.to_lowercase();
     while reader.read_line(&mut line)? > 2 {
         let lower = line.to_lowercase();
         head += &lower;
-        length = lower.strip_prefix("content-length:").and_then(|n| n.trim().parse().ok()).unwrap_or(length);
+        length = lower
+            .strip_prefix("content-length:")
+            .and_then(|n| n.trim().parse().ok())
+            .unwrap_or(length);
         media = lower.strip_prefix("content-type:").map_or(media, |m| m.trim().to_string());
         line.clear();
     }
     let mut body = vec![0; length];
     reader.read_exact(&mut body)?;
-    seen.lock().expect("no test panics inside").push(head + &String::from_utf8_lossy(&body).to_lowercase());
+    seen.lock()
+        .expect("no test panics inside")
+        .push(head + &String::from_utf8_lossy(&body).to_lowercase());
     let body: Json = serde_json::from_slice(&body).unwrap_or_default();
     let mut words = first.split_whitespace();
     let (method, target) = (words.next().unwrap_or_default(), words.next().unwrap_or_default());
@@ -74,25 +83,47 @@ fn serve(stream: TcpStream, store: &mut Store, seen: &Mutex<Vec<String>>) -> std
     let (status, answer) = answer(method, path, query, &media, body, store);
     let text = answer.to_string();
     let mut stream = stream;
-    write!(stream, "HTTP/1.1 {status} x\r\n{warning}Content-Length: {}\r\nConnection: close\r\n\r\n{text}", text.len())
+    write!(
+        stream,
+        "HTTP/1.1 {status} x\r\n{warning}Content-Length: {}\r\nConnection: close\r\n\r\n{text}",
+        text.len()
+    )
 }
 
-/// Returns a `Warning` header line if the Deployment violates its namespace's pod security standard, otherwise an empty string.
+/// Returns a `Warning` header line if the Deployment violates its namespace's pod security
+/// standard, otherwise an empty string.
 fn warning(path: &str, body: &Json, store: &Store) -> &'static str {
-    let namespace = path.split("/namespaces/").nth(1).and_then(|rest| rest.split_once('/')).map(|(name, _)| name).unwrap_or_default();
-    let standard = &store.get(&format!("/api/v1/namespaces/{namespace}")).cloned().unwrap_or_default()["metadata"]["labels"]["pod-security.kubernetes.io/enforce"];
-    let is_refused = body["kind"] == "Deployment" && *standard == "restricted" && !body.to_string().contains("seccompProfile");
-    if is_refused { "Warning: 299 - \"would violate PodSecurity \\\"restricted:latest\\\": seccompProfile\"\r\n" } else { "" }
+    let namespace = path
+        .split("/namespaces/")
+        .nth(1)
+        .and_then(|rest| rest.split_once('/'))
+        .map(|(name, _)| name)
+        .unwrap_or_default();
+    let standard = &store
+        .get(&format!("/api/v1/namespaces/{namespace}"))
+        .cloned()
+        .unwrap_or_default()["metadata"]["labels"]["pod-security.kubernetes.io/enforce"];
+    let is_refused = body["kind"] == "Deployment"
+        && *standard == "restricted"
+        && !body.to_string().contains("seccompProfile");
+    if is_refused {
+        "Warning: 299 - \"would violate PodSecurity \\\"restricted:latest\\\": seccompProfile\"\r\n"
+    } else {
+        ""
+    }
 }
 
-/// Returns the discovery document for a stored CustomResourceDefinition at this path, but only from the third request on, to mimic a
-/// server's delay.
+/// Returns the discovery document for a stored CustomResourceDefinition at this path, but only from
+/// the third request on, to mimic a server's delay.
 fn defined(path: &str, store: &mut Store) -> Option<Json> {
     let version = path.strip_prefix("/apis/")?.to_string();
     let definition = store.values_mut().find(|object| {
         let group = object["spec"]["group"].as_str().unwrap_or_default();
         object["kind"] == "CustomResourceDefinition"
-            && format!("{group}/{}", object["spec"]["versions"][0]["name"].as_str().unwrap_or_default()) == version
+            && format!(
+                "{group}/{}",
+                object["spec"]["versions"][0]["name"].as_str().unwrap_or_default()
+            ) == version
     })?;
     let asked = definition["status"]["asked"].as_u64().unwrap_or(0);
     definition["status"]["asked"] = json!(asked + 1);
@@ -103,18 +134,31 @@ fn defined(path: &str, store: &mut Store) -> Option<Json> {
 
 /// Returns an error response: the status code and a Kubernetes `Status` body.
 fn error_response(code: u16, message: &str) -> (u16, Json) {
-    (code, json!({"kind": "Status", "message": message, "reason": if code == 409 { "Conflict" } else { "Invalid" }, "code": code}))
+    (
+        code,
+        json!({"kind": "Status", "message": message, "reason": if code == 409 { "Conflict" } else { "Invalid" }, "code": code}),
+    )
 }
 
 /// Handles one API request against the store, and returns the status code and body.
-fn answer(method: &str, path: &str, query: &str, media: &str, body: Json, store: &mut Store) -> (u16, Json) {
+fn answer(
+    method: &str,
+    path: &str,
+    query: &str,
+    media: &str,
+    body: Json,
+    store: &mut Store,
+) -> (u16, Json) {
     let kind = |name: &str, kind: &str, namespaced: bool| json!({"name": name, "kind": kind, "namespaced": namespaced});
     match path {
         "/version" => return (200, json!({"major": "1", "minor": "31", "gitVersion": "v1.31.0"})),
         "/api" => return (200, json!({"versions": ["v1"]})),
         "/apis" => {
             let version = json!({"groupVersion": "apps/v1", "version": "v1"});
-            return (200, json!({"groups": [{"name": "apps", "versions": [version], "preferredVersion": version}]}));
+            return (
+                200,
+                json!({"groups": [{"name": "apps", "versions": [version], "preferredVersion": version}]}),
+            );
         }
         "/api/v1" => {
             let kinds = [
@@ -125,10 +169,17 @@ fn answer(method: &str, path: &str, query: &str, media: &str, body: Json, store:
             ];
             return (200, json!({"resources": kinds}));
         }
-        "/apis/example.org/v1" => return (200, json!({"resources": [kind("widgets", "Widget", true)]})),
-        "/apis/apps/v1" => return (200, json!({"resources": [kind("deployments", "Deployment", true)]})),
+        "/apis/example.org/v1" => {
+            return (200, json!({"resources": [kind("widgets", "Widget", true)]}));
+        }
+        "/apis/apps/v1" => {
+            return (200, json!({"resources": [kind("deployments", "Deployment", true)]}));
+        }
         "/apis/apiextensions.k8s.io/v1" => {
-            return (200, json!({"resources": [kind("customresourcedefinitions", "CustomResourceDefinition", false)]}));
+            return (
+                200,
+                json!({"resources": [kind("customresourcedefinitions", "CustomResourceDefinition", false)]}),
+            );
         }
         _ => {
             if let Some(kinds) = defined(path, store) {
@@ -136,19 +187,31 @@ fn answer(method: &str, path: &str, query: &str, media: &str, body: Json, store:
             }
         }
     }
-    let collection =
-        ["configmaps", "namespaces", "secrets", "deployments", "events"].iter().any(|name| path.ends_with(&format!("/{name}")));
+    let collection = ["configmaps", "namespaces", "secrets", "deployments", "events"]
+        .iter()
+        .any(|name| path.ends_with(&format!("/{name}")));
     if method == "GET" && collection {
-        let label = query.split('&').find_map(|part| part.strip_prefix("labelSelector=")).unwrap_or_default().replace("%3D", "=");
+        let label = query
+            .split('&')
+            .find_map(|part| part.strip_prefix("labelSelector="))
+            .unwrap_or_default()
+            .replace("%3D", "=");
         let (key, value) = label.split_once('=').unwrap_or_default();
         let beneath = format!("{path}/");
-        let found =
-            store.iter().filter(|(at, object)| at.starts_with(&beneath) && (key.is_empty() || object["metadata"]["labels"][key] == value));
-        return (200, json!({"items": found.map(|(_, object)| object.clone()).collect::<Vec<_>>()}));
+        let found = store.iter().filter(|(at, object)| {
+            at.starts_with(&beneath)
+                && (key.is_empty() || object["metadata"]["labels"][key] == value)
+        });
+        return (
+            200,
+            json!({"items": found.map(|(_, object)| object.clone()).collect::<Vec<_>>()}),
+        );
     }
     let dry = query.contains("dryRun=All");
     match method {
-        "GET" => store.get(path).map_or_else(|| error_response(404, "not found"), |object| (200, object.clone())),
+        "GET" => store
+            .get(path)
+            .map_or_else(|| error_response(404, "not found"), |object| (200, object.clone())),
         "DELETE" => match store.get_mut(path) {
             None => error_response(404, "not found"),
             // Finalizers delay the deletion.
@@ -158,16 +221,27 @@ fn answer(method: &str, path: &str, query: &str, media: &str, body: Json, store:
             }
             Some(object) => {
                 let object = object.clone();
-                let inside = format!("/namespaces/{}/", object["metadata"]["name"].as_str().unwrap_or_default());
-                store.retain(|name, _| name != path && !(object["kind"] == "Namespace" && name.contains(&inside)));
+                let inside = format!(
+                    "/namespaces/{}/",
+                    object["metadata"]["name"].as_str().unwrap_or_default()
+                );
+                store.retain(|name, _| {
+                    name != path && !(object["kind"] == "Namespace" && name.contains(&inside))
+                });
                 (200, object)
             }
         },
         "POST" => {
             let mut object = body;
-            let name = object["metadata"]["name"]
-                .as_str()
-                .map_or_else(|| format!("{}x7k2p", object["metadata"]["generateName"].as_str().unwrap_or_default()), str::to_string);
+            let name = object["metadata"]["name"].as_str().map_or_else(
+                || {
+                    format!(
+                        "{}x7k2p",
+                        object["metadata"]["generateName"].as_str().unwrap_or_default()
+                    )
+                },
+                str::to_string,
+            );
             object["metadata"]["name"] = json!(name);
             if !dry {
                 store.insert(format!("{path}/{name}"), object.clone());
@@ -175,15 +249,26 @@ fn answer(method: &str, path: &str, query: &str, media: &str, body: Json, store:
             (201, object)
         }
         "PATCH" | "PUT" => {
-            let namespace = path.split("/namespaces/").nth(1).and_then(|rest| rest.split_once('/')).map(|(name, _)| name);
-            if namespace.is_some_and(|name| !store.contains_key(&format!("/api/v1/namespaces/{name}"))) {
-                return error_response(404, &format!("namespaces {:?} not found", namespace.unwrap_or_default()));
+            let namespace = path
+                .split("/namespaces/")
+                .nth(1)
+                .and_then(|rest| rest.split_once('/'))
+                .map(|(name, _)| name);
+            if namespace
+                .is_some_and(|name| !store.contains_key(&format!("/api/v1/namespaces/{name}")))
+            {
+                return error_response(
+                    404,
+                    &format!("namespaces {:?} not found", namespace.unwrap_or_default()),
+                );
             }
             if media.contains("strategic") && path.starts_with("/apis/example.org/") {
                 return error_response(415, "the body of the request was in an unknown format");
             }
             // Replacing an object keeps only its metadata.
-            let there = store.get(path).map(|there| if method == "PUT" { json!({"metadata": there["metadata"]}) } else { there.clone() });
+            let there = store.get(path).map(|there| {
+                if method == "PUT" { json!({"metadata": there["metadata"]}) } else { there.clone() }
+            });
             match written(there.as_ref(), query, media, body) {
                 Ok(object) if dry => (200, object),
                 Ok(object) => {
@@ -197,22 +282,40 @@ fn answer(method: &str, path: &str, query: &str, media: &str, body: Json, store:
     }
 }
 
-/// Simulates a patch or server-side apply on `there`, tracking the owner of each key of `data` and `spec`. Returns the new object, or an
-/// error's status code and message.
-fn written(there: Option<&Json>, query: &str, media: &str, body: Json) -> Result<Json, (u16, String)> {
+/// Simulates a patch or server-side apply on `there`, tracking the owner of each key of `data` and
+/// `spec`. Returns the new object, or an error's status code and message.
+fn written(
+    there: Option<&Json>,
+    query: &str,
+    media: &str,
+    body: Json,
+) -> Result<Json, (u16, String)> {
     // A real server reports schema violations as status 500 without a reason.
     let typed = |why: &str| Err((500, format!("failed to create typed patch object: {why}")));
     if body["spec"]["replicas"].is_string() {
-        return typed(".spec.replicas: expected numeric, got &value.valueUnstructured{Value:\"two\"}");
+        return typed(
+            ".spec.replicas: expected numeric, got &value.valueUnstructured{Value:\"two\"}",
+        );
     }
-    if let Some(number) = body["data"].as_object().into_iter().flatten().map(|(_, value)| value).find(|value| value.is_number()) {
-        return typed(&format!(".data: expected string, got &value.valueUnstructured{{Value:{number}}}"));
+    if let Some(number) = body["data"]
+        .as_object()
+        .into_iter()
+        .flatten()
+        .map(|(_, value)| value)
+        .find(|value| value.is_number())
+    {
+        return typed(&format!(
+            ".data: expected string, got &value.valueUnstructured{{Value:{number}}}"
+        ));
     }
     if body["metadata"]["name"].as_str().is_some_and(|name| name.contains('_')) {
         return Err((422, "metadata.name: Invalid value: a lowercase RFC 1123 subdomain".into()));
     }
-    let manager = query.split('&').find_map(|part| part.strip_prefix("fieldManager=")).unwrap_or("unknown");
-    let mut out = there.cloned().unwrap_or_else(|| json!({"metadata": {"uid": "1", "generation": 0, "managedFields": [{"owners": {}}]}}));
+    let manager =
+        query.split('&').find_map(|part| part.strip_prefix("fieldManager=")).unwrap_or("unknown");
+    let mut out = there.cloned().unwrap_or_else(
+        || json!({"metadata": {"uid": "1", "generation": 0, "managedFields": [{"owners": {}}]}}),
+    );
     if out["metadata"]["managedFields"].is_null() {
         out["metadata"]["managedFields"] = json!([{"owners": {}}]);
     }
@@ -220,23 +323,35 @@ fn written(there: Option<&Json>, query: &str, media: &str, body: Json) -> Result
     if media.contains("merge-patch") {
         out = super::compare::merged(&out, &body);
     } else {
-        for (name, part) in body.as_object().into_iter().flatten().filter(|(name, _)| *name != "metadata") {
+        for (name, part) in
+            body.as_object().into_iter().flatten().filter(|(name, _)| *name != "metadata")
+        {
             let Some(fields) = part.as_object() else {
                 out[name] = part.clone();
                 continue;
             };
-            let owners = out["metadata"]["managedFields"][0]["owners"].as_object().cloned().unwrap_or_default();
-            for (path, owner) in owners.iter().filter(|(path, _)| path.starts_with(&format!("{name}."))) {
+            let owners = out["metadata"]["managedFields"][0]["owners"]
+                .as_object()
+                .cloned()
+                .unwrap_or_default();
+            for (path, owner) in
+                owners.iter().filter(|(path, _)| path.starts_with(&format!("{name}.")))
+            {
                 let key = &path[name.len() + 1..];
                 let differs = fields.get(key).is_some_and(|value| out[name][key] != *value);
                 if owner != manager && differs && !query.contains("force=true") {
-                    return Err((409, format!("conflict with {}: .{path}", owner.as_str().unwrap_or_default())));
+                    return Err((
+                        409,
+                        format!("conflict with {}: .{path}", owner.as_str().unwrap_or_default()),
+                    ));
                 }
                 if owner == manager && !fields.contains_key(key) {
                     if let Some(part) = out[name].as_object_mut() {
                         part.remove(key);
                     }
-                    if let Some(owners) = out["metadata"]["managedFields"][0]["owners"].as_object_mut() {
+                    if let Some(owners) =
+                        out["metadata"]["managedFields"][0]["owners"].as_object_mut()
+                    {
                         owners.remove(path);
                     }
                 }
@@ -245,7 +360,8 @@ fn written(there: Option<&Json>, query: &str, media: &str, body: Json) -> Result
                 if out[name][key] != *value {
                     out[name][key] = value.clone();
                 }
-                out["metadata"]["managedFields"][0]["owners"][format!("{name}.{key}")] = json!(manager);
+                out["metadata"]["managedFields"][0]["owners"][format!("{name}.{key}")] =
+                    json!(manager);
             }
         }
         for (name, part) in body["metadata"].as_object().into_iter().flatten() {
@@ -262,7 +378,8 @@ fn written(there: Option<&Json>, query: &str, media: &str, body: Json) -> Result
         out["status"] = json!({"replicas": replicas, "updatedReplicas": replicas, "availableReplicas": replicas, "observedGeneration": 99});
     }
     if out != before {
-        out["metadata"]["generation"] = json!(before["metadata"]["generation"].as_i64().unwrap_or(0) + 1);
+        out["metadata"]["generation"] =
+            json!(before["metadata"]["generation"].as_i64().unwrap_or(0) + 1);
     }
     Ok(out)
 }

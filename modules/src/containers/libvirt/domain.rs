@@ -61,16 +61,27 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let family = Family { uri: &args.uri, prefix: "", kind: KIND, noun: "virtual machine" };
-    let name = || args.name.as_deref().ok_or_else(|| ModuleError::failed("state change requires a guest specified"));
+    let name = || {
+        args.name
+            .as_deref()
+            .ok_or_else(|| ModuleError::failed("state change requires a guest specified"))
+    };
     let mut outcome = Outcome::new();
     match (args.command, args.state) {
         (Some(verb), _) => outcome.returns = run_command(&family, host, verb, args)?,
         (None, Some(state)) => set_power_state(&family, host, name()?, state)?,
-        (None, None) if args.autostart.is_none() => return Err(ModuleError::failed("expected state or command parameter to be specified")),
+        (None, None) if args.autostart.is_none() => {
+            return Err(ModuleError::failed("expected state or command parameter to be specified"));
+        }
         (None, None) => family.require(host, name()?)?,
     }
-    if let Some(wanted) = args.autostart.filter(|_| matches!(args.command, None | Some(Verb::Define))) {
-        let name = args.name.clone().or_else(|| args.xml.as_deref().and_then(|xml| domain_name(&read(xml).ok()?)));
+    if let Some(wanted) =
+        args.autostart.filter(|_| matches!(args.command, None | Some(Verb::Define)))
+    {
+        let name = args
+            .name
+            .clone()
+            .or_else(|| args.xml.as_deref().and_then(|xml| domain_name(&read(xml).ok()?)));
         family.start_with_host(host, name.as_deref().map_or_else(name_missing, Ok)?, wanted)?;
     }
     Ok(outcome)
@@ -82,7 +93,8 @@ fn name_missing<'a>() -> Result<&'a str, ModuleError> {
 }
 
 fn read(xml: &str) -> Result<Tree, ModuleError> {
-    Tree::parse(xml, Reading { no_blanks: true, ..Reading::default() }).map_err(|why| ModuleError::failed(format!("the XML: {why}")))
+    Tree::parse(xml, Reading { no_blanks: true, ..Reading::default() })
+        .map_err(|why| ModuleError::failed(format!("the XML: {why}")))
 }
 
 /// Returns the machine's name from its XML definition.
@@ -91,10 +103,15 @@ fn domain_name(tree: &Tree) -> Option<String> {
 }
 
 fn child(tree: &Tree, id: Id, name: &str) -> Option<Id> {
-    tree.nodes[id].children.iter().copied().find(|child| tree.name(*child).is_some_and(|found| found.local == name))
+    tree.nodes[id]
+        .children
+        .iter()
+        .copied()
+        .find(|child| tree.name(*child).is_some_and(|found| found.local == name))
 }
 
-/// Returns the machine's current or planned state, such as `running`, `paused` or `shutdown`. Fails if it is not defined.
+/// Returns the machine's current or planned state, such as `running`, `paused` or `shutdown`. Fails
+/// if it is not defined.
 fn state(family: &Family<'_>, host: &mut Host, name: &str) -> Result<String, ModuleError> {
     if let Some(planned) = host.remembered(KIND, &format!("{name} state")) {
         return Ok(planned.to_string());
@@ -103,7 +120,8 @@ fn state(family: &Family<'_>, host: &mut Host, name: &str) -> Result<String, Mod
     if host.remembered(KIND, &format!("{name} definition")).is_some() {
         return Ok("shutdown".into());
     }
-    let text = family.ask(host, "domstate", &[name])?.require(&format!("cannot look at {name}"))?.text();
+    let text =
+        family.ask(host, "domstate", &[name])?.require(&format!("cannot look at {name}"))?.text();
     Ok(match text.trim() {
         "shut off" => "shutdown".into(),
         "idle" | "in shutdown" => "running".into(),
@@ -111,8 +129,14 @@ fn state(family: &Family<'_>, host: &mut Host, name: &str) -> Result<String, Mod
     })
 }
 
-/// Starts, resumes, pauses, shuts down or destroys the machine to reach the wanted state, unless it is in it.
-fn set_power_state(family: &Family<'_>, host: &mut Host, name: &str, wanted: State) -> Result<(), ModuleError> {
+/// Starts, resumes, pauses, shuts down or destroys the machine to reach the wanted state, unless it
+/// is in it.
+fn set_power_state(
+    family: &Family<'_>,
+    host: &mut Host,
+    name: &str,
+    wanted: State,
+) -> Result<(), ModuleError> {
     let is = state(family, host, name)?;
     let off = is == "shutdown" || is == "crashed";
     let (verb, becomes) = match wanted {
@@ -132,8 +156,17 @@ fn set_power_state(family: &Family<'_>, host: &mut Host, name: &str, wanted: Sta
 }
 
 /// Carries out the module's `command` and returns its return values.
-fn run_command(family: &Family<'_>, host: &mut Host, verb: Verb, args: &Args) -> Result<Map, ModuleError> {
-    let name = || args.name.as_deref().ok_or_else(|| ModuleError::failed(format!("{} requires 1 argument: guest", verb.word())));
+fn run_command(
+    family: &Family<'_>,
+    host: &mut Host,
+    verb: Verb,
+    args: &Args,
+) -> Result<Map, ModuleError> {
+    let name = || {
+        args.name.as_deref().ok_or_else(|| {
+            ModuleError::failed(format!("{} requires 1 argument: guest", verb.word()))
+        })
+    };
     let answer = match verb {
         Verb::Define => return define(family, host, args),
         Verb::List => {
@@ -149,17 +182,31 @@ fn run_command(family: &Family<'_>, host: &mut Host, verb: Verb, args: &Args) ->
             Value::from(names)
         }
         Verb::Info => {
-            let names = args.name.as_ref().map_or_else(|| family.names(host), |name| Ok(vec![name.clone()]))?;
-            return names.into_iter().map(|name| Ok((Value::str(&name), info(family, host, &name)?))).collect();
+            let names = args
+                .name
+                .as_ref()
+                .map_or_else(|| family.names(host), |name| Ok(vec![name.clone()]))?;
+            return names
+                .into_iter()
+                .map(|name| Ok((Value::str(&name), info(family, host, &name)?)))
+                .collect();
         }
         Verb::FreeMemory => {
-            let text = family.ask(host, "freecell", &[])?.require("cannot ask for free memory")?.text();
-            Value::Int(text.split_whitespace().find_map(|word| word.parse::<i64>().ok()).unwrap_or(0) * 1024)
+            let text =
+                family.ask(host, "freecell", &[])?.require("cannot ask for free memory")?.text();
+            Value::Int(
+                text.split_whitespace().find_map(|word| word.parse::<i64>().ok()).unwrap_or(0)
+                    * 1024,
+            )
         }
         Verb::NodeInfo => return node_info(family, host),
         Verb::VirtType => {
-            let text = family.ask(host, "version", &[])?.require("cannot ask for the version")?.text();
-            let line = text.lines().find_map(|line| line.strip_prefix("Running hypervisor: ")).unwrap_or_default();
+            let text =
+                family.ask(host, "version", &[])?.require("cannot ask for the version")?.text();
+            let line = text
+                .lines()
+                .find_map(|line| line.strip_prefix("Running hypervisor: "))
+                .unwrap_or_default();
             Value::str(line.split(' ').next().unwrap_or_default())
         }
         Verb::Status => Value::from(state(family, host, name()?)?),
@@ -169,7 +216,12 @@ fn run_command(family: &Family<'_>, host: &mut Host, verb: Verb, args: &Args) ->
         }
         Verb::GetInterfaces => {
             family.require(host, name()?)?;
-            return Ok([(Value::str("network_interfaces"), interfaces(&read(&family.xml(host, name()?)?)?))].into_iter().collect());
+            return Ok([(
+                Value::str("network_interfaces"),
+                interfaces(&read(&family.xml(host, name()?)?)?),
+            )]
+            .into_iter()
+            .collect());
         }
         Verb::Uuid => {
             family.require(host, name()?)?;
@@ -201,8 +253,14 @@ fn run_command(family: &Family<'_>, host: &mut Host, verb: Verb, args: &Args) ->
 
 fn info(family: &Family<'_>, host: &mut Host, name: &str) -> Result<Value, ModuleError> {
     let (state, known) = (state(family, host, name)?, family.info(host, name)?);
-    let text = family.ask(host, "domstats", &[name])?.require(&format!("cannot look at {name}"))?.text();
-    let stat = |key: &str| text.lines().find_map(|line| line.trim().strip_prefix(key)?.strip_prefix('=')).unwrap_or("0").to_string();
+    let text =
+        family.ask(host, "domstats", &[name])?.require(&format!("cannot look at {name}"))?.text();
+    let stat = |key: &str| {
+        text.lines()
+            .find_map(|line| line.trim().strip_prefix(key)?.strip_prefix('='))
+            .unwrap_or("0")
+            .to_string()
+    };
     Ok(Value::map([
         ("state", Value::from(state)),
         ("maxMem", Value::from(stat("balloon.maximum"))),
@@ -215,8 +273,15 @@ fn info(family: &Family<'_>, host: &mut Host, name: &str) -> Result<Value, Modul
 
 /// Returns the hypervisor host's CPU and memory details from `virsh nodeinfo`.
 fn node_info(family: &Family<'_>, host: &mut Host) -> Result<Map, ModuleError> {
-    let text = family.ask(host, "nodeinfo", &[])?.require("cannot ask for what the host has")?.text();
-    let line = |name: &str| text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':')).unwrap_or_default().trim().to_string();
+    let text =
+        family.ask(host, "nodeinfo", &[])?.require("cannot ask for what the host has")?.text();
+    let line = |name: &str| {
+        text.lines()
+            .find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))
+            .unwrap_or_default()
+            .trim()
+            .to_string()
+    };
     let number = |name: &str| line(name).split(' ').next().unwrap_or_default().to_string();
     let memory = number("Memory size").parse::<u64>().unwrap_or(0) / 1024;
     let told = [
@@ -234,19 +299,32 @@ fn node_info(family: &Family<'_>, host: &mut Host) -> Result<Map, ModuleError> {
 
 /// Returns the network interfaces in a machine's XML, keyed by target device or else MAC address.
 fn interfaces(tree: &Tree) -> Value {
-    let of = |id: Id, element: &str, key: &str| child(tree, id, element).and_then(|id| super::attribute(tree, id, key)).map(str::to_string);
+    let of = |id: Id, element: &str, key: &str| {
+        child(tree, id, element).and_then(|id| super::attribute(tree, id, key)).map(str::to_string)
+    };
     let all = elements(tree, "interface").into_iter().map(|id| {
         let kind = super::attribute(tree, id, "type").unwrap_or_default();
-        let network = of(id, "source", kind).or_else(|| of(id, "source", "network")).or_else(|| of(id, "source", "bridge"));
+        let network = of(id, "source", kind)
+            .or_else(|| of(id, "source", "network"))
+            .or_else(|| of(id, "source", "bridge"));
         let (mac, model) = (of(id, "mac", "address"), of(id, "model", "type"));
-        let described =
-            Value::map([("mac", mac.clone().into()), ("type", Value::str(kind)), ("source", network.into()), ("model", model.into())]);
+        let described = Value::map([
+            ("mac", mac.clone().into()),
+            ("type", Value::str(kind)),
+            ("source", network.into()),
+            ("model", model.into()),
+        ]);
         (of(id, "target", "dev").or(mac).unwrap_or_default(), described)
     });
     Value::map(all)
 }
 
-fn undefine(family: &Family<'_>, host: &mut Host, name: &str, args: &Args) -> Result<(), ModuleError> {
+fn undefine(
+    family: &Family<'_>,
+    host: &mut Host,
+    name: &str,
+    args: &Args,
+) -> Result<(), ModuleError> {
     family.require(host, name)?;
     let all = [Flag::ManagedSave, Flag::Snapshots, Flag::Checkpoints, Flag::Nvram];
     let flags: &[Flag] = if args.force == Some(true) { &all } else { &args.flags };
@@ -259,26 +337,36 @@ fn undefine(family: &Family<'_>, host: &mut Host, name: &str, args: &Args) -> Re
         Flag::Volumes => "--remove-all-storage",
     });
     let command = family.command("undefine", std::iter::once(name).chain(options));
-    host.record(Change::new(Action::Delete, KIND, name).field("definition", "defined", Value::Null));
+    host.record(Change::new(Action::Delete, KIND, name).field(
+        "definition",
+        "defined",
+        Value::Null,
+    ));
     host.foresee(KIND, &format!("{name} definition"), Value::Null);
     host.carry_out_quietly(&[command])
 }
 
-/// Defines the machine from `xml`, or redefines it unless its definition already contains all of that. Returns `created` or
-/// `change_reason`, or nothing if unchanged.
+/// Defines the machine from `xml`, or redefines it unless its definition already contains all of
+/// that. Returns `created` or `change_reason`, or nothing if unchanged.
 fn define(family: &Family<'_>, host: &mut Host, args: &Args) -> Result<Map, ModuleError> {
-    let Some(xml) = &args.xml else { return Err(ModuleError::failed("define requires xml argument")) };
+    let Some(xml) = &args.xml else {
+        return Err(ModuleError::failed("define requires xml argument"));
+    };
     if args.mutate_flags.iter().any(|flag| *flag != Mutation::Uuid) {
         return Err(Failure::new("mutate_flags: only ADD_UUID is supported")
             .hint("write the addresses of its interfaces into the XML")
             .into());
     }
     let mut tree = read(xml)?;
-    let name = domain_name(&tree).ok_or_else(|| ModuleError::failed("missing required element 'name' in the XML"))?;
+    let name = domain_name(&tree)
+        .ok_or_else(|| ModuleError::failed("missing required element 'name' in the XML"))?;
     if args.name.as_ref().is_some_and(|given| *given != name) {
         return Err(ModuleError::failed("given 'name' parameter does not match name in XML"));
     }
-    let command = |xml: String| Command { stdin: Some(xml.into_bytes()), ..family.command("define", ["/dev/stdin"]) };
+    let command = |xml: String| Command {
+        stdin: Some(xml.into_bytes()),
+        ..family.command("define", ["/dev/stdin"])
+    };
     if !family.is_defined(host, &name)? {
         family.define(host, &name, Some(xml))?;
         return Ok([(Value::str("created"), Value::from(name))].into_iter().collect());
@@ -286,30 +374,44 @@ fn define(family: &Family<'_>, host: &mut Host, args: &Args) -> Result<Map, Modu
     if host.remembered(KIND, &format!("{name} definition")).is_some() {
         return Ok(Map::default());
     }
-    let inactive =
-        |host: &mut Host| family.ask(host, "dumpxml", &["--inactive", &name])?.require("cannot read the definition").map(|o| o.text());
+    let inactive = |host: &mut Host| {
+        family
+            .ask(host, "dumpxml", &["--inactive", &name])?
+            .require("cannot read the definition")
+            .map(|o| o.text())
+    };
     let before = inactive(host)?;
     let there = read(&before)?;
     if contains(&there, there.root(), &tree, tree.root()) {
         return Ok(Map::default());
     }
     if args.mutate_flags.contains(&Mutation::Uuid) && child(&tree, tree.root(), "uuid").is_none() {
-        let id = tree.add_element(Name { prefix: String::new(), local: "uuid".into(), space: None });
-        tree.set_text(id, &child(&there, there.root(), "uuid").map(|id| there.string(id)).unwrap_or_default());
+        let id =
+            tree.add_element(Name { prefix: String::new(), local: "uuid".into(), space: None });
+        tree.set_text(
+            id,
+            &child(&there, there.root(), "uuid").map(|id| there.string(id)).unwrap_or_default(),
+        );
         tree.insert(tree.root(), 0, id);
     }
-    host.record(Change::new(Action::Update, KIND, name.as_str()).field("definition", Value::str(&before), Value::str(xml)));
+    host.record(Change::new(Action::Update, KIND, name.as_str()).field(
+        "definition",
+        Value::str(&before),
+        Value::str(xml),
+    ));
     host.foresee(KIND, &format!("{name} definition"), Value::str("defined"));
     host.carry_out_quietly(&[command(tree.write(false))])?;
     if host.is_settled(KIND, &format!("{name} definition")) && inactive(host)? == before {
         host.take_back();
         return Ok(Map::default());
     }
-    Ok([(Value::str("change_reason"), Value::str("domain definition changed"))].into_iter().collect())
+    Ok([(Value::str("change_reason"), Value::str("domain definition changed"))]
+        .into_iter()
+        .collect())
 }
 
-/// Returns true if the element `at` of `there` has, recursively, all attributes, text and children of the element `id` of `wanted`. Memory
-/// sizes are compared in bytes.
+/// Returns true if the element `at` of `there` has, recursively, all attributes, text and children
+/// of the element `id` of `wanted`. Memory sizes are compared in bytes.
 fn contains(there: &Tree, at: Id, wanted: &Tree, id: Id) -> bool {
     let bytes = |tree: &Tree, id: Id| {
         let unit = match super::attribute(tree, id, "unit").unwrap_or("KiB") {
@@ -324,17 +426,29 @@ fn contains(there: &Tree, at: Id, wanted: &Tree, id: Id) -> bool {
         tree.string(id).trim().parse::<u64>().ok().map(|number| number * unit)
     };
     let name = |tree: &Tree, id: Id| tree.name(id).map(|name| name.local.clone());
-    let is_size = |id: Id| matches!(name(wanted, id).as_deref(), Some("memory" | "currentMemory" | "maxMemory"));
+    let is_size = |id: Id| {
+        matches!(name(wanted, id).as_deref(), Some("memory" | "currentMemory" | "maxMemory"))
+    };
     if is_size(id) {
         return bytes(there, at) == bytes(wanted, id);
     }
-    let same = |(key, value): &(Name, String)| super::attribute(there, at, &key.local) == Some(value);
-    let inner: Vec<Id> = wanted.nodes[id].children.iter().copied().filter(|child| wanted.name(*child).is_some()).collect();
-    if !wanted.attributes(id).iter().all(same) || inner.is_empty() && there.string(at).trim() != wanted.string(id).trim() {
+    let same =
+        |(key, value): &(Name, String)| super::attribute(there, at, &key.local) == Some(value);
+    let inner: Vec<Id> = wanted.nodes[id]
+        .children
+        .iter()
+        .copied()
+        .filter(|child| wanted.name(*child).is_some())
+        .collect();
+    if !wanted.attributes(id).iter().all(same)
+        || inner.is_empty() && there.string(at).trim() != wanted.string(id).trim()
+    {
         return false;
     }
     inner.into_iter().all(|child| {
-        let fits = |other: &Id| name(there, *other) == name(wanted, child) && contains(there, *other, wanted, child);
+        let fits = |other: &Id| {
+            name(there, *other) == name(wanted, child) && contains(there, *other, wanted, child)
+        };
         there.nodes[at].children.iter().any(fits)
     })
 }
@@ -352,7 +466,10 @@ mod tests {
                 true,
             ),
             ("<domain type='kvm'><name>a</name><memory unit='MiB'>96</memory></domain>", false),
-            ("<domain type='kvm'><name>a</name><devices><disk type='file'><target dev='vdb'/></disk></devices></domain>", false),
+            (
+                "<domain type='kvm'><name>a</name><devices><disk type='file'><target dev='vdb'/></disk></devices></domain>",
+                false,
+            ),
         ] {
             let wanted = read(xml).unwrap();
             assert_eq!(contains(&there, there.root(), &wanted, wanted.root()), fits, "{xml}");

@@ -34,8 +34,13 @@ pub(crate) enum Goal {
 }
 
 impl Family<'_> {
-    /// Builds a `virsh` command for this kind of object, prefixing the verb: `start` becomes `net-start` for networks.
-    pub(crate) fn command<'w>(&self, verb: &str, words: impl IntoIterator<Item = &'w str>) -> Command {
+    /// Builds a `virsh` command for this kind of object, prefixing the verb: `start` becomes
+    /// `net-start` for networks.
+    pub(crate) fn command<'w>(
+        &self,
+        verb: &str,
+        words: impl IntoIterator<Item = &'w str>,
+    ) -> Command {
         match (self.prefix, verb) {
             ("", "info") => self.virsh("dominfo", words),
             ("", verb) => self.virsh(verb, words),
@@ -44,32 +49,68 @@ impl Family<'_> {
     }
 
     /// Builds a `virsh` command with the verb as given, in the C locale.
-    pub(crate) fn virsh<'w>(&self, verb: &str, words: impl IntoIterator<Item = &'w str>) -> Command {
-        let argv = ["virsh", "-q", "-c", self.uri, verb].map(str::to_string).into_iter().chain(words.into_iter().map(str::to_string));
+    pub(crate) fn virsh<'w>(
+        &self,
+        verb: &str,
+        words: impl IntoIterator<Item = &'w str>,
+    ) -> Command {
+        let argv = ["virsh", "-q", "-c", self.uri, verb]
+            .map(str::to_string)
+            .into_iter()
+            .chain(words.into_iter().map(str::to_string));
         Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(argv) }
     }
 
-    /// Runs a read-only `virsh` command for this kind of object, in plans too. The caller checks its exit code.
-    pub(crate) fn ask(&self, host: &mut Host, verb: &str, words: &[&str]) -> Result<Output, ModuleError> {
+    /// Runs a read-only `virsh` command for this kind of object, in plans too. The caller checks
+    /// its exit code.
+    pub(crate) fn ask(
+        &self,
+        host: &mut Host,
+        verb: &str,
+        words: &[&str],
+    ) -> Result<Output, ModuleError> {
         if !host.has_program("virsh") {
-            return Err(host.missing_program("virsh", "install the package `libvirt-clients` or `libvirt-client`"));
+            return Err(host.missing_program(
+                "virsh",
+                "install the package `libvirt-clients` or `libvirt-client`",
+            ));
         }
         host.query(&self.command(verb, words.iter().copied()))
     }
 
     pub(crate) fn names(&self, host: &mut Host) -> Result<Vec<String>, ModuleError> {
-        let output = self.ask(host, "list", &["--all", "--name"])?.require(&format!("cannot list each {}", self.noun))?;
-        Ok(output.text().lines().map(str::trim).filter(|name| !name.is_empty()).map(str::to_string).collect())
+        let output = self
+            .ask(host, "list", &["--all", "--name"])?
+            .require(&format!("cannot list each {}", self.noun))?;
+        Ok(output
+            .text()
+            .lines()
+            .map(str::trim)
+            .filter(|name| !name.is_empty())
+            .map(str::to_string)
+            .collect())
     }
 
-    /// Returns the `Name: value` lines that `virsh` prints about an object, as pairs; none if it is not defined.
-    pub(crate) fn info(&self, host: &mut Host, name: &str) -> Result<Vec<(String, String)>, ModuleError> {
+    /// Returns the `Name: value` lines that `virsh` prints about an object, as pairs; none if it is
+    /// not defined.
+    pub(crate) fn info(
+        &self,
+        host: &mut Host,
+        name: &str,
+    ) -> Result<Vec<(String, String)>, ModuleError> {
         if !self.names(host)?.iter().any(|known| known == name) {
             return Ok(Vec::new());
         }
         let options: &[&str] = if self.prefix == "pool" { &["--bytes", name] } else { &[name] };
-        let text = self.ask(host, "info", options)?.require(&format!("cannot look at the {} {name}", self.noun))?.text();
-        Ok(text.lines().filter_map(|line| line.split_once(':')).map(|(key, value)| (key.trim().into(), value.trim().into())).collect())
+        let text = self
+            .ask(host, "info", options)?
+            .require(&format!("cannot look at the {} {name}", self.noun))?
+            .text();
+        Ok(text
+            .lines()
+            .filter_map(|line| line.split_once(':'))
+            .map(|(key, value)| (key.trim().into(), value.trim().into()))
+            .collect())
     }
 
     fn setting<'n>(&self, name: &'n str, field: &'n str) -> Setting<'n> {
@@ -78,12 +119,17 @@ impl Family<'_> {
 
     /// Returns true if the object is defined or the plan defines it.
     pub(crate) fn is_defined(&self, host: &mut Host, name: &str) -> Result<bool, ModuleError> {
-        host.setting(self.setting(name, "definition"), |host| self.definition(host, name)).map(|value| value != Value::Null)
+        host.setting(self.setting(name, "definition"), |host| self.definition(host, name))
+            .map(|value| value != Value::Null)
     }
 
     /// Returns the string `defined` if libvirt has the object, otherwise null.
     fn definition(&self, host: &mut Host, name: &str) -> Result<Value, ModuleError> {
-        Ok(if self.names(host)?.iter().any(|known| known == name) { Value::str("defined") } else { Value::Null })
+        Ok(if self.names(host)?.iter().any(|known| known == name) {
+            Value::str("defined")
+        } else {
+            Value::Null
+        })
     }
 
     /// Fails if the object is not defined.
@@ -93,7 +139,9 @@ impl Family<'_> {
         }
         Err(match host.may_still_come(HostObject::Other) {
             Some(why) => ModuleError::Unknown(format!("the {} {name} ({why})", self.noun)),
-            None => Failure::new(format!("{} {name} not found", self.noun)).hint("`state: present` with `xml` defines it").into(),
+            None => Failure::new(format!("{} {name} not found", self.noun))
+                .hint("`state: present` with `xml` defines it")
+                .into(),
         })
     }
 
@@ -101,28 +149,52 @@ impl Family<'_> {
     /// this plan defines it.
     pub(crate) fn xml(&self, host: &mut Host, name: &str) -> Result<String, ModuleError> {
         let output = self.ask(host, "dumpxml", &[name])?;
-        if !output.success() && host.remembered(self.kind, &format!("{name} definition")).is_some() {
-            return Err(ModuleError::Unknown(format!("the {} {name}, to be defined first", self.noun)));
+        if !output.success() && host.remembered(self.kind, &format!("{name} definition")).is_some()
+        {
+            return Err(ModuleError::Unknown(format!(
+                "the {} {name}, to be defined first",
+                self.noun
+            )));
         }
         Ok(output.require(&format!("cannot read the definition of {name}"))?.text())
     }
 
     /// Defines the object from its XML if it is missing. Returns true if it was missing.
-    pub(crate) fn define(&self, host: &mut Host, name: &str, xml: Option<&str>) -> Result<bool, ModuleError> {
+    pub(crate) fn define(
+        &self,
+        host: &mut Host,
+        name: &str,
+        xml: Option<&str>,
+    ) -> Result<bool, ModuleError> {
         if self.is_defined(host, name)? {
             return Ok(false);
         }
         let Some(xml) = xml else {
-            return Err(ModuleError::failed(format!("{} '{name}' not present, but xml not specified", self.noun)));
+            return Err(ModuleError::failed(format!(
+                "{} '{name}' not present, but xml not specified",
+                self.noun
+            )));
         };
-        let named = Tree::parse(xml, Reading::default()).map_err(|why| ModuleError::failed(format!("the XML of {name}: {why}")))?;
+        let named = Tree::parse(xml, Reading::default())
+            .map_err(|why| ModuleError::failed(format!("the XML of {name}: {why}")))?;
         let inner = elements(&named, "name").first().map(|id| named.string(*id).trim().to_string());
         if inner.as_deref().is_some_and(|inner| inner != name) {
-            return Err(ModuleError::failed(format!("the XML is of `{}`, not of `{name}`", inner.unwrap_or_default())));
+            return Err(ModuleError::failed(format!(
+                "the XML is of `{}`, not of `{name}`",
+                inner.unwrap_or_default()
+            )));
         }
-        let command = Command { stdin: Some(xml.as_bytes().to_vec()), ..self.command("define", ["/dev/stdin"]) };
+        let command = Command {
+            stdin: Some(xml.as_bytes().to_vec()),
+            ..self.command("define", ["/dev/stdin"])
+        };
         let observe = |host: &mut Host| self.definition(host, name);
-        host.converge_setting(self.setting(name, "definition"), &Value::str("defined"), observe, |_| vec![command])?;
+        host.converge_setting(
+            self.setting(name, "definition"),
+            &Value::str("defined"),
+            observe,
+            |_| vec![command],
+        )?;
         Ok(true)
     }
 
@@ -135,26 +207,47 @@ impl Family<'_> {
     }
 
     /// Enables or disables the object's autostart.
-    pub(crate) fn start_with_host(&self, host: &mut Host, name: &str, wanted: bool) -> Result<(), ModuleError> {
+    pub(crate) fn start_with_host(
+        &self,
+        host: &mut Host,
+        name: &str,
+        wanted: bool,
+    ) -> Result<(), ModuleError> {
         let observe = |host: &mut Host| Ok(Value::Bool(is_autostart(&self.info(host, name)?)));
         let words = [name, "--disable"];
-        let act = |_: &Value| vec![self.command("autostart", words[..if wanted { 1 } else { 2 }].iter().copied())];
-        host.converge_setting(self.setting(name, "autostart"), &Value::Bool(wanted), observe, act).map(drop)
+        let act = |_: &Value| {
+            vec![self.command("autostart", words[..if wanted { 1 } else { 2 }].iter().copied())]
+        };
+        host.converge_setting(self.setting(name, "autostart"), &Value::Bool(wanted), observe, act)
+            .map(drop)
     }
 
     /// Stops and undefines the object. The command `before` runs between those two steps.
-    pub(crate) fn undefine(&self, host: &mut Host, name: &str, before: Option<Command>) -> Result<(), ModuleError> {
+    pub(crate) fn undefine(
+        &self,
+        host: &mut Host,
+        name: &str,
+        before: Option<Command>,
+    ) -> Result<(), ModuleError> {
         if !self.is_defined(host, name)? {
             return Ok(());
         }
         self.run(host, name, false)?;
         let observe = |host: &mut Host| self.definition(host, name);
         let steps = before.into_iter().chain([self.command("undefine", [name])]).collect();
-        host.converge_setting(self.setting(name, "definition"), &Value::Null, observe, |_| steps).map(drop)
+        host.converge_setting(self.setting(name, "definition"), &Value::Null, observe, |_| steps)
+            .map(drop)
     }
 
-    /// Brings the object to the state `goal`. Returns the return values: `created` if it was newly defined.
-    pub(crate) fn converge(&self, host: &mut Host, name: &str, goal: Goal, xml: Option<&str>) -> Result<Map, ModuleError> {
+    /// Brings the object to the state `goal`. Returns the return values: `created` if it was newly
+    /// defined.
+    pub(crate) fn converge(
+        &self,
+        host: &mut Host,
+        name: &str,
+        goal: Goal,
+        xml: Option<&str>,
+    ) -> Result<Map, ModuleError> {
         let mut returns = Map::default();
         match goal {
             Goal::Active | Goal::Inactive => {
@@ -182,19 +275,26 @@ pub(crate) fn is_autostart(info: &[(String, String)]) -> bool {
 }
 
 fn is_active(info: &[(String, String)]) -> bool {
-    field(info, "Active").is_some_and(|text| text == "yes") || field(info, "State").is_some_and(|text| text == "running")
+    field(info, "Active").is_some_and(|text| text == "yes")
+        || field(info, "State").is_some_and(|text| text == "running")
 }
 
 /// Returns the document's elements with this name, in order.
 pub(crate) fn elements(tree: &Tree, name: &str) -> Vec<Id> {
-    (0..tree.nodes.len()).filter(|id| tree.name(*id).is_some_and(|found| found.local == name)).collect()
+    (0..tree.nodes.len())
+        .filter(|id| tree.name(*id).is_some_and(|found| found.local == name))
+        .collect()
 }
 
 pub(crate) fn attribute<'t>(tree: &'t Tree, id: Id, name: &str) -> Option<&'t str> {
-    tree.attributes(id).iter().find(|(known, _)| known.local == name).map(|(_, value)| value.as_str())
+    tree.attributes(id)
+        .iter()
+        .find(|(known, _)| known.local == name)
+        .map(|(_, value)| value.as_str())
 }
 
-/// Returns the facts of every object of this kind, by name: the common ones plus those that `describe` adds.
+/// Returns the facts of every object of this kind, by name: the common ones plus those that
+/// `describe` adds.
 pub(crate) fn all(
     family: &Family<'_>,
     host: &mut Host,
@@ -205,11 +305,17 @@ pub(crate) fn all(
         let info = family.info(host, &name)?;
         let text = family.xml(host, &name)?;
         let tree = Tree::parse(&text, Reading::default()).map_err(ModuleError::failed)?;
-        let mut map: Map = [("autostart", "Autostart"), ("persistent", "Persistent"), ("uuid", "UUID")]
-            .map(|(fact, key)| (Value::str(fact), Value::str(field(&info, key).unwrap_or("unknown"))))
-            .into_iter()
-            .collect();
-        map.insert(Value::str("state"), Value::str(if is_active(&info) { "active" } else { "inactive" }));
+        let mut map: Map =
+            [("autostart", "Autostart"), ("persistent", "Persistent"), ("uuid", "UUID")]
+                .map(|(fact, key)| {
+                    (Value::str(fact), Value::str(field(&info, key).unwrap_or("unknown")))
+                })
+                .into_iter()
+                .collect();
+        map.insert(
+            Value::str("state"),
+            Value::str(if is_active(&info) { "active" } else { "inactive" }),
+        );
         map.extend(describe(host, &name, &info, &tree)?);
         found.insert(Value::from(name), map.into());
     }

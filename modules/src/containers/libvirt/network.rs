@@ -49,7 +49,11 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let family = Family { uri: &args.uri, prefix: "net", kind: "libvirt network", noun: "network" };
-    let name = || args.name.as_deref().ok_or_else(|| ModuleError::failed("state change requires a specified name"));
+    let name = || {
+        args.name
+            .as_deref()
+            .ok_or_else(|| ModuleError::failed("state change requires a specified name"))
+    };
     let xml = args.xml.as_deref();
     let mut returns = Map::default();
     match (args.state, args.command) {
@@ -63,7 +67,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             returns = family.converge(host, name()?, goal, xml)?;
         }
         (None, Some(verb)) => returns = run_command(&family, host, verb, args)?,
-        (None, None) if args.autostart.is_none() => return Err(ModuleError::failed("expected state or command parameter to be specified")),
+        (None, None) if args.autostart.is_none() => {
+            return Err(ModuleError::failed("expected state or command parameter to be specified"));
+        }
         (None, None) => family.require(host, name()?)?,
     }
     if let Some(wanted) = args.autostart.filter(|_| args.state != Some(State::Absent)) {
@@ -73,19 +79,34 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Carries out the module's `command` and returns its return values.
-fn run_command(family: &Family<'_>, host: &mut Host, verb: Verb, args: &Args) -> Result<Map, ModuleError> {
-    let name = || args.name.as_deref().ok_or_else(|| ModuleError::failed(format!("{} requires 1 argument: name", verb.word())));
+fn run_command(
+    family: &Family<'_>,
+    host: &mut Host,
+    verb: Verb,
+    args: &Args,
+) -> Result<Map, ModuleError> {
+    let name = || {
+        args.name.as_deref().ok_or_else(|| {
+            ModuleError::failed(format!("{} requires 1 argument: name", verb.word()))
+        })
+    };
     let answer = match verb {
         Verb::List => Value::from(family.names(host)?),
         Verb::Info | Verb::Facts => {
-            let found = all(family, host, |host, name, info, tree| describe(family, host, name, info, tree))?;
+            let found = all(family, host, |host, name, info, tree| {
+                describe(family, host, name, info, tree)
+            })?;
             let facts = Value::map([("ansible_libvirt_networks", found.clone())]);
-            let (key, value) = if verb == Verb::Facts { ("ansible_facts", facts) } else { ("networks", found) };
+            let (key, value) =
+                if verb == Verb::Facts { ("ansible_facts", facts) } else { ("networks", found) };
             return Ok([(Value::str(key), value)].into_iter().collect());
         }
         Verb::Define => return family.converge(host, name()?, Goal::Present, args.xml.as_deref()),
         Verb::Modify => {
-            let xml = args.xml.as_deref().ok_or_else(|| ModuleError::failed("network requires xml argument"))?;
+            let xml = args
+                .xml
+                .as_deref()
+                .ok_or_else(|| ModuleError::failed("network requires xml argument"))?;
             modify(family, host, name()?, xml)?;
             return Ok([(Value::str("modified"), Value::str(name()?))].into_iter().collect());
         }
@@ -104,31 +125,52 @@ fn run_command(family: &Family<'_>, host: &mut Host, verb: Verb, args: &Args) ->
                 Value::from(family.xml(host, name()?)?)
             } else {
                 let info = family.info(host, name()?)?;
-                Value::str(if field(&info, "Active") == Some("yes") { "active" } else { "inactive" })
+                Value::str(if field(&info, "Active") == Some("yes") {
+                    "active"
+                } else {
+                    "inactive"
+                })
             }
         }
     };
     Ok([(Value::str(verb.word()), answer)].into_iter().collect())
 }
 
-/// Adds or updates the network's static DHCP `host` entry with the MAC address in `xml`, live too if the network is active.
+/// Adds or updates the network's static DHCP `host` entry with the MAC address in `xml`, live too
+/// if the network is active.
 fn modify(family: &Family<'_>, host: &mut Host, name: &str, xml: &str) -> Result<(), ModuleError> {
     family.require(host, name)?;
     let text = family.xml(host, name)?;
-    let read = |text: &str| Tree::parse(text, Reading::default()).map_err(|why| ModuleError::failed(format!("the XML: {why}")));
+    let read = |text: &str| {
+        Tree::parse(text, Reading::default())
+            .map_err(|why| ModuleError::failed(format!("the XML: {why}")))
+    };
     let (now, wanted) = (read(&text)?, read(xml)?);
     let entry = wanted.root();
     if wanted.name(entry).is_none_or(|name| name.local != "host") {
-        return Err(ModuleError::failed("`modify` takes a `host` of the network's DHCP, e.g. <host mac='…' name='…' ip='…'/>"));
+        return Err(ModuleError::failed(
+            "`modify` takes a `host` of the network's DHCP, e.g. <host mac='…' name='…' ip='…'/>",
+        ));
     }
-    let told = |tree: &Tree, id| ["mac", "name", "ip"].map(|key| attribute(tree, id, key).map(str::to_lowercase));
+    let told = |tree: &Tree, id| {
+        ["mac", "name", "ip"].map(|key| attribute(tree, id, key).map(str::to_lowercase))
+    };
     let after = told(&wanted, entry);
-    let before = elements(&now, "host").into_iter().map(|id| told(&now, id)).find(|known| known[0] == after[0]);
+    let before = elements(&now, "host")
+        .into_iter()
+        .map(|id| told(&now, id))
+        .find(|known| known[0] == after[0]);
     if before.as_ref() == Some(&after) {
         return Ok(());
     }
-    let shown = |entry: &[Option<String>; 3]| Value::from(entry.iter().flatten().cloned().collect::<Vec<_>>().join(" "));
-    let change = Change::new(Action::Update, family.kind, name).field("host", before.as_ref().map_or(Value::Null, shown), shown(&after));
+    let shown = |entry: &[Option<String>; 3]| {
+        Value::from(entry.iter().flatten().cloned().collect::<Vec<_>>().join(" "))
+    };
+    let change = Change::new(Action::Update, family.kind, name).field(
+        "host",
+        before.as_ref().map_or(Value::Null, shown),
+        shown(&after),
+    );
     let how = if before.is_some() { "modify" } else { "add-last" };
     let info = family.info(host, name)?;
     let live = (field(&info, "Active") == Some("yes")).then_some("--live");
@@ -137,9 +179,21 @@ fn modify(family: &Family<'_>, host: &mut Host, name: &str, xml: &str) -> Result
 }
 
 /// Returns a network's own facts: bridge, forward mode, MAC address, domain and DHCP leases.
-fn describe(family: &Family<'_>, host: &mut Host, name: &str, info: &[(String, String)], tree: &Tree) -> Result<Map, ModuleError> {
-    let of = |element: &str, key: &str| elements(tree, element).into_iter().find_map(|id| attribute(tree, id, key)).map(Value::str);
-    let leases = if field(info, "Active") == Some("yes") { family.ask(host, "dhcp-leases", &[name])?.text() } else { String::new() };
+fn describe(
+    family: &Family<'_>,
+    host: &mut Host,
+    name: &str,
+    info: &[(String, String)],
+    tree: &Tree,
+) -> Result<Map, ModuleError> {
+    let of = |element: &str, key: &str| {
+        elements(tree, element).into_iter().find_map(|id| attribute(tree, id, key)).map(Value::str)
+    };
+    let leases = if field(info, "Active") == Some("yes") {
+        family.ask(host, "dhcp-leases", &[name])?.text()
+    } else {
+        String::new()
+    };
     let told = [
         ("bridge", field(info, "Bridge").map(Value::str)),
         ("forward_mode", of("forward", "mode")),
@@ -150,7 +204,8 @@ fn describe(family: &Family<'_>, host: &mut Host, name: &str, info: &[(String, S
     Ok(told.into_iter().filter_map(|(key, value)| Some((Value::str(key), value?))).collect())
 }
 
-/// Parses a line of `virsh net-dhcp-leases`: `DATE TIME MAC PROTOCOL ADDRESS/PREFIX HOSTNAME CLIENT`.
+/// Parses a line of `virsh net-dhcp-leases`: `DATE TIME MAC PROTOCOL ADDRESS/PREFIX HOSTNAME
+/// CLIENT`.
 fn lease(line: &str) -> Option<Value> {
     let words: Vec<&str> = line.split_whitespace().collect();
     let [_, _, mac, protocol, address, name, client, ..] = words.as_slice() else { return None };
@@ -172,7 +227,8 @@ mod tests {
 
     #[test]
     fn leases_are_read() {
-        let line = " 2026-12-17 22:01:10   52:54:00:aa:bb:cc   ipv4       192.168.122.5/24   web        -";
+        let line =
+            " 2026-12-17 22:01:10   52:54:00:aa:bb:cc   ipv4       192.168.122.5/24   web        -";
         let lease = lease(line).expect("a lease");
         assert_eq!(
             (lease.get("ipaddr").map(ToString::to_string), lease.get("clientid")),

@@ -120,8 +120,9 @@ pub struct Args {
 
 impl Arguments for Args {
     fn declared() -> &'static [Argument] {
-        static ALL: LazyLock<Vec<Argument>> =
-            LazyLock::new(|| Own::declared().iter().copied().chain(OPTIONS.iter().map(Row::argument)).collect());
+        static ALL: LazyLock<Vec<Argument>> = LazyLock::new(|| {
+            Own::declared().iter().copied().chain(OPTIONS.iter().map(Row::argument)).collect()
+        });
         &ALL
     }
     fn parse(module: &str, given: &Map) -> Result<Args, ArgumentError> {
@@ -171,7 +172,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if make {
         let Some(image) = &own.image else {
             let verb = if goal { "start" } else { "create" };
-            return Err(ModuleError::failed(format!("Cannot {verb} container when image is not specified!")));
+            return Err(ModuleError::failed(format!(
+                "Cannot {verb} container when image is not specified!"
+            )));
         };
         if matches!(before, Value::Null) {
             steps.push(create(args, image, &[]));
@@ -187,14 +190,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         };
         actions.push(format!("{word} {}", own.name));
     }
-    let replacement = replacement.as_ref().zip(own.image.as_deref()).map(|((called, volumes), image)| Replacement {
-        args,
-        image,
-        called,
-        ran: runs,
-        goal,
-        volumes: volumes.clone(),
-    });
+    let replacement =
+        replacement.as_ref().zip(own.image.as_deref()).map(|((called, volumes), image)| {
+            Replacement { args, image, called, ran: runs, goal, volumes: volumes.clone() }
+        });
     if replacement.is_some() {
         // The replacement starts and stops the containers itself.
     } else if goal && (make || !runs) {
@@ -202,11 +201,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         actions.extend((!make).then(|| format!("started {}", own.name)));
     } else if goal && own.force_restart {
         let time = own.restart_time.iter().map(|time| format!("--time={time}"));
-        steps.push(podman(args, ["restart".to_string()].into_iter().chain(time).chain([own.name.clone()])));
+        steps.push(podman(
+            args,
+            ["restart".to_string()].into_iter().chain(time).chain([own.name.clone()]),
+        ));
         actions.push(format!("restarted {}", own.name));
     } else if !goal && runs && !make {
         let time = own.stop_time.iter().map(|time| format!("--time={time}"));
-        steps.push(podman(args, ["stop".to_string()].into_iter().chain(time).chain([own.name.clone()])));
+        steps.push(podman(
+            args,
+            ["stop".to_string()].into_iter().chain(time).chain([own.name.clone()]),
+        ));
         actions.push(format!("stopped {}", own.name));
     }
     if !steps.is_empty() || replacement.is_some() {
@@ -217,31 +222,48 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         let word = |runs: bool| if runs { "running" } else { "stopped" };
         if runs != goal {
-            change = change.field("state", if matches!(before, Value::Null) { Value::Null } else { Value::str(word(runs)) }, word(goal));
+            change = change.field(
+                "state",
+                if matches!(before, Value::Null) { Value::Null } else { Value::str(word(runs)) },
+                word(goal),
+            );
         } else if change.fields.is_empty() {
-            change = change.field("state", word(runs), if make { "recreated" } else { "restarted" });
+            change =
+                change.field("state", word(runs), if make { "recreated" } else { "restarted" });
         }
         host.make_so(change, wanted, |host| match &replacement {
             Some(replacement) => replacement.carry_out(host),
             None => host.carry_out_quietly(&steps),
         })?;
     }
-    let lines = replacement.map_or_else(|| steps.iter().map(Command::line).collect(), |replacement| replacement.lines());
+    let lines = replacement.map_or_else(
+        || steps.iter().map(Command::line).collect(),
+        |replacement| replacement.lines(),
+    );
     finish(args, host, actions).map(|outcome| outcome.with("podman_actions", lines))
 }
 
 /// Writes a Quadlet file, from which systemd creates the container.
 fn quadlet(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let own = &args.own;
-    let Some(image) = &own.image else { return Err(ModuleError::failed("Cannot create a quadlet when image is not specified!")) };
-    let mut options = vec![("name".to_string(), own.name.clone()), ("image".to_string(), image.clone())];
-    options.extend(own.env.iter().map(|(name, value)| ("env".to_string(), format!("{name}={}", env_value(value)))));
+    let Some(image) = &own.image else {
+        return Err(ModuleError::failed("Cannot create a quadlet when image is not specified!"));
+    };
+    let mut options =
+        vec![("name".to_string(), own.name.clone()), ("image".to_string(), image.clone())];
+    options.extend(
+        own.env
+            .iter()
+            .map(|(name, value)| ("env".to_string(), format!("{name}={}", env_value(value)))),
+    );
     let given = args.options.iter().filter_map(|option| option.strip_prefix("--")?.split_once('='));
     options.extend(given.map(|(name, value)| (name.to_string(), value.to_string())));
     let words = command_words(own);
-    options.extend((!words.is_empty()).then(|| ("command".to_string(), Command::new(words).line())));
+    options
+        .extend((!words.is_empty()).then(|| ("command".to_string(), Command::new(words).line())));
     let level = own.log_level.iter().map(|level| format!("--log-level {level}"));
-    options.extend(own.cmd_args.iter().cloned().chain(level).map(|word| ("global".to_string(), word)));
+    options
+        .extend(own.cmd_args.iter().cloned().chain(level).map(|word| ("global".to_string(), word)));
     let text = quadlet::text(&options, &own.quadlet_options);
     let place = quadlet::Place {
         folder: own.quadlet_dir.as_deref(),
@@ -251,7 +273,10 @@ fn quadlet(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     quadlet::write(&place, &text, host)?;
     let text = if place.secret { Value::from(text).into_secret() } else { Value::from(text) };
-    Ok(Outcome::new().with("actions", Value::list([])).with("container", Map::default()).with("podman_quadlet", text))
+    Ok(Outcome::new()
+        .with("actions", Value::list([]))
+        .with("container", Map::default())
+        .with("podman_quadlet", text))
 }
 
 /// Builds the return values, and generates the systemd units if `generate_systemd` asks for them.
@@ -262,7 +287,13 @@ fn finish(args: &Args, host: &mut Host, actions: Vec<String>) -> Result<Outcome,
     let (planned, made) = (!host.is_settled(KIND, &own.name), !actions.is_empty());
     let mut outcome = Outcome::new().with("actions", Value::from(actions));
     if !own.generate_systemd.is_empty() {
-        let source = unit::Source { program: &own.executable, kind: "container", name: &own.name, secret, made: planned || made };
+        let source = unit::Source {
+            program: &own.executable,
+            kind: "container",
+            name: &own.name,
+            secret,
+            made: planned || made,
+        };
         outcome = match source.generate(&own.generate_systemd, planned, host)? {
             Some(units) => outcome.with("podman_systemd", shown(Value::from(units))),
             None => outcome.with_unknown("podman_systemd"),
@@ -272,7 +303,8 @@ fn finish(args: &Args, host: &mut Host, actions: Vec<String>) -> Result<Outcome,
         return Ok(outcome.with_unknown("container"));
     }
     // With `rm`, the container may already have exited and been removed.
-    let container = inspect(args, &args.own.name, host)?.map_or_else(|| Map::default().into(), |json| Value::from_json(&json));
+    let container = inspect(args, &args.own.name, host)?
+        .map_or_else(|| Map::default().into(), |json| Value::from_json(&json));
     Ok(outcome.with("container", shown(container)))
 }
 
@@ -280,24 +312,32 @@ fn finish(args: &Args, host: &mut Host, actions: Vec<String>) -> Result<Outcome,
 fn absent(args: &Args, host: &mut Host, before: &Value) -> Result<Outcome, ModuleError> {
     let name = args.own.name.as_str();
     if matches!(before, Value::Null) {
-        return Ok(Outcome::new().with("actions", Value::list([])).with("container", Map::default()));
+        return Ok(Outcome::new()
+            .with("actions", Value::list([]))
+            .with("container", Map::default()));
     }
     let image = before.get("image").cloned().unwrap_or_default();
     let change = Change::new(Action::Delete, KIND, name).field("image", image, Value::Null);
     let called = before.get("name").map_or_else(|| name.to_string(), ToString::to_string);
-    host.make_so(change, Value::Null, |host| host.carry_out_quietly(&[remove_called(args, &called)]))?;
-    Ok(Outcome::new().with("actions", Value::list([Value::from(format!("deleted {name}"))])).with("container", Map::default()))
+    host.make_so(change, Value::Null, |host| {
+        host.carry_out_quietly(&[remove_called(args, &called)])
+    })?;
+    Ok(Outcome::new()
+        .with("actions", Value::list([Value::from(format!("deleted {name}"))]))
+        .with("container", Map::default()))
 }
 
 /// Builds a `podman container …` command with the task's global options.
 pub(super) fn podman<S: Into<String>>(args: &Args, tail: impl IntoIterator<Item = S>) -> Command {
     let own = &args.own;
     let level = own.log_level.iter().map(|level| format!("--log-level={level}"));
-    let head = std::iter::once(own.executable.clone()).chain(own.cmd_args.iter().cloned()).chain(level);
+    let head =
+        std::iter::once(own.executable.clone()).chain(own.cmd_args.iter().cloned()).chain(level);
     Command::new(head.chain(["container".to_string()]).chain(tail.into_iter().map(Into::into)))
 }
 
-/// Builds the `podman container rm` command for the container `name`, with the task's `delete_*` options.
+/// Builds the `podman container rm` command for the container `name`, with the task's `delete_*`
+/// options.
 pub(super) fn remove_called(args: &Args, name: &str) -> Command {
     let own = &args.own;
     let mut tail = vec!["rm".to_string()];
@@ -309,30 +349,50 @@ pub(super) fn remove_called(args: &Args, name: &str) -> Command {
     podman(args, tail)
 }
 
-/// Returns true if an environment variable of this name would affect Podman itself, so that its value cannot be passed through Podman's
-/// environment.
+/// Returns true if an environment variable of this name would affect Podman itself, so that its
+/// value cannot be passed through Podman's environment.
 fn affects_podman(name: &str) -> bool {
-    let begins = ["CONTAINER", "DOCKER", "GO", "LD_", "LC_", "PODMAN", "REGISTRY", "SSL_", "XDG_", "_"];
+    let begins =
+        ["CONTAINER", "DOCKER", "GO", "LD_", "LC_", "PODMAN", "REGISTRY", "SSL_", "XDG_", "_"];
     let lower = name.to_lowercase();
-    lower.ends_with("_proxy") || matches!(name, "PATH" | "HOME" | "TMPDIR" | "LANG" | "USER") || begins.iter().any(|b| name.starts_with(b))
+    lower.ends_with("_proxy")
+        || matches!(name, "PATH" | "HOME" | "TMPDIR" | "LANG" | "USER")
+        || begins.iter().any(|b| name.starts_with(b))
 }
 
-/// Returns the anonymous volumes of the container `called` that its replacement should keep, as `NAME:PATH[:ro]`. Leaves out paths that the
-/// task mounts, and all with `delete_volumes`.
-fn anonymous_volumes(args: &Args, called: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
+/// Returns the anonymous volumes of the container `called` that its replacement should keep, as
+/// `NAME:PATH[:ro]`. Leaves out paths that the task mounts, and all with `delete_volumes`.
+fn anonymous_volumes(
+    args: &Args,
+    called: &str,
+    host: &mut Host,
+) -> Result<Vec<String>, ModuleError> {
     if args.own.delete_volumes || !host.is_settled(KIND, &args.own.name) {
         return Ok(Vec::new());
     }
     let container = inspect(args, called, host)?.unwrap_or_default();
-    let volumes = container["Mounts"].as_array().into_iter().flatten().filter(|mount| mount["Type"] == "volume");
-    let pairs = volumes.filter_map(|mount| Some((mount["Name"].as_str()?, mount["Destination"].as_str()?, mount["RW"] == false)));
+    let volumes = container["Mounts"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter(|mount| mount["Type"] == "volume");
+    let pairs = volumes.filter_map(|mount| {
+        Some((mount["Name"].as_str()?, mount["Destination"].as_str()?, mount["RW"] == false))
+    });
     let told = |place: &str| {
-        let mounted =
-            args.options.iter().filter(|option| ["--volume=", "--mount=", "--tmpfs="].iter().any(|name| option.starts_with(name)));
-        mounted.into_iter().any(|option| option.split(['=', ':', ',']).any(|part| part.trim_end_matches('/') == place))
+        let mounted = args.options.iter().filter(|option| {
+            ["--volume=", "--mount=", "--tmpfs="].iter().any(|name| option.starts_with(name))
+        });
+        mounted.into_iter().any(|option| {
+            option.split(['=', ':', ',']).any(|part| part.trim_end_matches('/') == place)
+        })
     };
     let kept = pairs.filter(|(name, place, _)| spec::is_unnamed(name) && !told(place));
-    Ok(kept.map(|(name, place, read_only)| format!("{name}:{place}{}", if read_only { ":ro" } else { "" })).collect())
+    Ok(kept
+        .map(|(name, place, read_only)| {
+            format!("{name}:{place}{}", if read_only { ":ro" } else { "" })
+        })
+        .collect())
 }
 
 /// Builds the `podman container create` command with these additional volumes. Values of `env` are
@@ -359,7 +419,8 @@ pub(super) fn create(args: &Args, image: &str, volumes: &[String]) -> Command {
     Command { environment, ..podman(args, tail) }
 }
 
-/// Formats an environment variable's value, with booleans as `True` and `False`, as Ansible writes them.
+/// Formats an environment variable's value, with booleans as `True` and `False`, as Ansible writes
+/// them.
 fn env_value(value: &Value) -> String {
     match value.reveal() {
         Value::Bool(on) => if *on { "True" } else { "False" }.to_string(),
@@ -375,10 +436,17 @@ fn command_words(own: &Own) -> Vec<String> {
     }
 }
 
-/// Returns the container's desired state as a map to compare with that of `observe`: options, image, command, `env`, `running` and `name`.
+/// Returns the container's desired state as a map to compare with that of `observe`: options,
+/// image, command, `env`, `running` and `name`.
 fn wanted(args: &Args, running: bool) -> Value {
-    let mut map = spec::parse(&create(args, args.own.image.as_deref().unwrap_or_default(), &[]).argv);
-    let env: Map = args.own.env.iter().map(|(name, value)| (name.clone(), Value::from(env_value(value)))).collect();
+    let mut map =
+        spec::parse(&create(args, args.own.image.as_deref().unwrap_or_default(), &[]).argv);
+    let env: Map = args
+        .own
+        .env
+        .iter()
+        .map(|(name, value)| (name.clone(), Value::from(env_value(value))))
+        .collect();
     map.insert(Value::str("env"), env.into());
     map.insert(Value::str("running"), running.into());
     map.insert(Value::str("name"), Value::str(&args.own.name));
@@ -389,14 +457,19 @@ fn inspect(args: &Args, name: &str, host: &mut Host) -> Result<Option<Json>, Mod
     let output = host.query(&podman(args, ["inspect", name]))?;
     if !output.success() {
         let gone = output.errors().to_lowercase().contains("no such");
-        return if gone { Ok(None) } else { output.require("Podman cannot look at the container").map(|_| None) };
+        return if gone {
+            Ok(None)
+        } else {
+            output.require("Podman cannot look at the container").map(|_| None)
+        };
     }
-    let json: Json = serde_json::from_slice(&output.stdout).map_err(|e| ModuleError::failed(format!("Podman's answer is no JSON: {e}")))?;
+    let json: Json = serde_json::from_slice(&output.stdout)
+        .map_err(|e| ModuleError::failed(format!("Podman's answer is no JSON: {e}")))?;
     Ok(Some(json[0].clone()))
 }
 
-/// Returns the container's current state in the form of `wanted`, or null if there is none. `env` has only the variables that a task named,
-/// not those of the image.
+/// Returns the container's current state in the form of `wanted`, or null if there is none. `env`
+/// has only the variables that a task named, not those of the image.
 fn observe(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
     // An interrupted replacement leaves the old container under another name.
     let (mut name, mut found) = (args.own.name.clone(), inspect(args, &args.own.name, host)?);
@@ -405,14 +478,25 @@ fn observe(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
         found = inspect(args, &name, host)?;
     }
     let Some(container) = found else { return Ok(Value::Null) };
-    let list =
-        |value: &Json| -> Vec<String> { value.as_array().into_iter().flatten().filter_map(Json::as_str).map(str::to_string).collect() };
+    let list = |value: &Json| -> Vec<String> {
+        value
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter_map(Json::as_str)
+            .map(str::to_string)
+            .collect()
+    };
     let mut map = spec::parse(&list(&container["Config"]["CreateCommand"]));
     let variables = list(&container["Config"]["Env"]);
     let pairs = variables.iter().filter_map(|line| line.split_once('='));
     let given = map.get("env").map(ToString::to_string).unwrap_or_default();
-    let counts = |name: &str| args.own.env.contains_key(name) || given.split(' ').any(|known| known == name);
-    let env: Map = pairs.filter(|(name, _)| counts(name)).map(|(name, value)| (Value::str(name), Value::str(value))).collect();
+    let counts =
+        |name: &str| args.own.env.contains_key(name) || given.split(' ').any(|known| known == name);
+    let env: Map = pairs
+        .filter(|(name, _)| counts(name))
+        .map(|(name, value)| (Value::str(name), Value::str(value)))
+        .collect();
     map.insert(Value::str("env"), env.into());
     map.insert(Value::str("running"), (container["State"]["Running"] == true).into());
     map.insert(Value::str("name"), Value::from(name));
@@ -423,18 +507,25 @@ fn observe(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
         if output.success() && container["Image"] != id.as_str() {
             // The name now refers to a different image.
             map.insert(Value::str("image"), Value::from(format!("{} before", map["image"])));
-        } else if output.success() && (!args.own.image_strict || map["image"].to_string().strip_prefix("localhost/") == Some(image)) {
+        } else if output.success()
+            && (!args.own.image_strict
+                || map["image"].to_string().strip_prefix("localhost/") == Some(image))
+        {
             map.insert(Value::str("image"), Value::str(image));
         }
     }
     Ok(map.into())
 }
 
-/// Returns the settings that differ, apart from `running`, as tuples of name, before and after. For a new container, returns only its
-/// image.
+/// Returns the settings that differ, apart from `running`, as tuples of name, before and after. For
+/// a new container, returns only its image.
 fn difference(args: &Args, before: &Value, wanted: &Value) -> Vec<(String, Value, Value)> {
     let (Some(is), Some(to_be)) = (before.as_map(), wanted.as_map()) else {
-        let image = args.own.image.iter().map(|image| ("image".to_string(), Value::Null, Value::str(image)));
+        let image = args
+            .own
+            .image
+            .iter()
+            .map(|image| ("image".to_string(), Value::Null, Value::str(image)));
         return image.collect();
     };
     // A task without an image only starts or stops the container.
@@ -443,7 +534,8 @@ fn difference(args: &Args, before: &Value, wanted: &Value) -> Vec<(String, Value
     }
     let secret = Value::from(args.own.env.clone()).has_secret();
     // If the task sets no command, accept whichever one the container has.
-    let but: &[&str] = if args.own.command.is_none() { &["running", "command"] } else { &["running"] };
+    let but: &[&str] =
+        if args.own.command.is_none() { &["running", "command"] } else { &["running"] };
     let mut all = spec::difference(is, to_be, but);
     for (_, before, after) in all.iter_mut().filter(|(name, ..)| secret && name == "env") {
         (*before, *after) = (before.clone().into_secret(), after.clone().into_secret());

@@ -41,45 +41,68 @@ impl Row {
         Argument { name, aliases, kind, required: false, default: None, choices: &[], doc }
     }
 
-    /// Returns the values that a task gives for this option, one for each time that it is passed to `podman`.
+    /// Returns the values that a task gives for this option, one for each time that it is passed to
+    /// `podman`.
     fn values(&self, module: &str, given: &Map) -> Result<Vec<String>, ArgumentError> {
-        fn read<T: FromValue>(module: &str, given: &Map, row: &Row) -> Result<Option<T>, ArgumentError> {
+        fn read<T: FromValue>(
+            module: &str,
+            given: &Map,
+            row: &Row,
+        ) -> Result<Option<T>, ArgumentError> {
             arguments::read(module, given, &row.argument())
         }
-        let pairs = |between: char, map: Map| map.iter().map(|(key, value)| format!("{key}{between}{}", value.reveal())).collect();
+        let pairs = |between: char, map: Map| {
+            map.iter().map(|(key, value)| format!("{key}{between}{}", value.reveal())).collect()
+        };
         Ok(match self.2 {
             Shape::Text => read::<Value>(module, given, self)?.iter().map(text).collect(),
-            Shape::Flag => read::<bool>(module, given, self)?.iter().map(ToString::to_string).collect(),
+            Shape::Flag => {
+                read::<bool>(module, given, self)?.iter().map(ToString::to_string).collect()
+            }
             Shape::Each => read::<Vec<String>>(module, given, self)?.unwrap_or_default(),
             // Podman spells the key `max_size` as `max-size`.
             Shape::Pairs if self.3 == "log-opt" => {
-                let pairs = read::<Map>(module, given, self)?.map_or_else(Vec::new, |map| pairs('=', map));
+                let pairs =
+                    read::<Map>(module, given, self)?.map_or_else(Vec::new, |map| pairs('=', map));
                 pairs.into_iter().map(|pair| pair.replacen("max_size=", "max-size=", 1)).collect()
             }
-            Shape::Pairs => read::<Map>(module, given, self)?.map_or_else(Vec::new, |map| pairs('=', map)),
-            Shape::Colons => read::<Map>(module, given, self)?.map_or_else(Vec::new, |map| pairs(':', map)),
+            Shape::Pairs => {
+                read::<Map>(module, given, self)?.map_or_else(Vec::new, |map| pairs('=', map))
+            }
+            Shape::Colons => {
+                read::<Map>(module, given, self)?.map_or_else(Vec::new, |map| pairs(':', map))
+            }
         })
     }
 }
 
-/// Parses a task's arguments into the module's own ones and the `--option=value` words for `podman`.
+/// Parses a task's arguments into the module's own ones and the `--option=value` words for
+/// `podman`.
 pub(super) fn parsed<'r, Own: Arguments>(
     module: &str,
     given: &Map,
     rows: impl IntoIterator<Item = &'r Row>,
 ) -> Result<(Own, Vec<String>), ArgumentError> {
     let declared = Own::declared();
-    let is_own = |name: &str| declared.iter().any(|argument| argument.name == name || argument.aliases.contains(&name));
+    let is_own = |name: &str| {
+        declared.iter().any(|argument| argument.name == name || argument.aliases.contains(&name))
+    };
     let own = given.iter().filter(|(name, _)| name.as_str().is_some_and(is_own));
     let own = own.map(|(name, value)| (name.clone(), value.clone())).collect();
     Ok((Own::parse(module, &own)?, to_cli_options(module, given, rows)?))
 }
 
 /// Converts a task's arguments to `--option=value` words for `podman`.
-fn to_cli_options<'r>(module: &str, given: &Map, rows: impl IntoIterator<Item = &'r Row>) -> Result<Vec<String>, ArgumentError> {
+fn to_cli_options<'r>(
+    module: &str,
+    given: &Map,
+    rows: impl IntoIterator<Item = &'r Row>,
+) -> Result<Vec<String>, ArgumentError> {
     let mut options = Vec::new();
     for row in rows {
-        options.extend(row.values(module, given)?.into_iter().map(|value| format!("--{}={value}", row.3)));
+        options.extend(
+            row.values(module, given)?.into_iter().map(|value| format!("--{}={value}", row.3)),
+        );
     }
     Ok(options)
 }
@@ -100,62 +123,218 @@ pub(super) const OPTIONS: &[Row] = &[
     Row("attach", &[], Each, "attach", "Standard streams that `podman` attaches to."),
     Row("authfile", &[], Text, "authfile", "Path of a file with registry credentials."),
     Row("blkio_weight", &[], Text, "blkio-weight", "Relative block I/O weight, from 10 to 1000."),
-    Row("blkio_weight_device", &[], Colons, "blkio-weight-device", "Relative block I/O weight for each device."),
+    Row(
+        "blkio_weight_device",
+        &[],
+        Colons,
+        "blkio-weight-device",
+        "Relative block I/O weight for each device.",
+    ),
     Row("cap_add", &["capabilities"], Each, "cap-add", "Linux capabilities to add."),
     Row("cap_drop", &[], Each, "cap-drop", "Linux capabilities to drop."),
     Row("cgroup_conf", &[], Pairs, "cgroup-conf", "Cgroup files and the values to write to them."),
     Row("cgroup_parent", &[], Text, "cgroup-parent", "Parent cgroup."),
     Row("cgroupns", &[], Text, "cgroupns", "Cgroup namespace mode."),
-    Row("cgroups", &[], Text, "cgroups", "Cgroup mode: `enabled`, `disabled`, `no-conmon` or `split`."),
-    Row("chrootdirs", &[], Text, "chrootdirs", "Directories in the container that are used as chroots."),
+    Row(
+        "cgroups",
+        &[],
+        Text,
+        "cgroups",
+        "Cgroup mode: `enabled`, `disabled`, `no-conmon` or `split`.",
+    ),
+    Row(
+        "chrootdirs",
+        &[],
+        Text,
+        "chrootdirs",
+        "Directories in the container that are used as chroots.",
+    ),
     Row("cidfile", &[], Text, "cidfile", "File to write the container ID to."),
-    Row("conmon_pidfile", &[], Text, "conmon-pidfile", "File to write the PID of the `conmon` monitor to."),
+    Row(
+        "conmon_pidfile",
+        &[],
+        Text,
+        "conmon-pidfile",
+        "File to write the PID of the `conmon` monitor to.",
+    ),
     Row("cpu_period", &[], Text, "cpu-period", "CPU scheduler period, in microseconds."),
     Row("cpu_quota", &[], Text, "cpu-quota", "CPU time allowed per period, in microseconds."),
-    Row("cpu_rt_period", &[], Text, "cpu-rt-period", "Real-time scheduler period, in microseconds."),
-    Row("cpu_rt_runtime", &[], Text, "cpu-rt-runtime", "Real-time CPU time allowed per period, in microseconds."),
+    Row(
+        "cpu_rt_period",
+        &[],
+        Text,
+        "cpu-rt-period",
+        "Real-time scheduler period, in microseconds.",
+    ),
+    Row(
+        "cpu_rt_runtime",
+        &[],
+        Text,
+        "cpu-rt-runtime",
+        "Real-time CPU time allowed per period, in microseconds.",
+    ),
     Row("cpu_shares", &[], Text, "cpu-shares", "Relative CPU weight."),
     Row("cpus", &[], Text, "cpus", "CPU limit, as a number of CPUs."),
     Row("cpuset_cpus", &[], Text, "cpuset-cpus", "CPUs that processes may run on."),
     Row("cpuset_mems", &[], Text, "cpuset-mems", "NUMA memory nodes that processes may use."),
     Row("decryption_key", &[], Text, "decryption-key", "Key for decrypting images."),
     Row("device", &[], Each, "device", "Host devices to add, as `HOST:CONTAINER:PERMISSIONS`."),
-    Row("device_cgroup_rule", &[], Text, "device-cgroup-rule", "Cgroup access rule for devices that are added later."),
-    Row("device_read_bps", &[], Each, "device-read-bps", "Read limits for devices, in bytes per second."),
-    Row("device_read_iops", &[], Each, "device-read-iops", "Read limits for devices, in operations per second."),
-    Row("device_write_bps", &[], Each, "device-write-bps", "Write limits for devices, in bytes per second."),
-    Row("device_write_iops", &[], Each, "device-write-iops", "Write limits for devices, in operations per second."),
+    Row(
+        "device_cgroup_rule",
+        &[],
+        Text,
+        "device-cgroup-rule",
+        "Cgroup access rule for devices that are added later.",
+    ),
+    Row(
+        "device_read_bps",
+        &[],
+        Each,
+        "device-read-bps",
+        "Read limits for devices, in bytes per second.",
+    ),
+    Row(
+        "device_read_iops",
+        &[],
+        Each,
+        "device-read-iops",
+        "Read limits for devices, in operations per second.",
+    ),
+    Row(
+        "device_write_bps",
+        &[],
+        Each,
+        "device-write-bps",
+        "Write limits for devices, in bytes per second.",
+    ),
+    Row(
+        "device_write_iops",
+        &[],
+        Each,
+        "device-write-iops",
+        "Write limits for devices, in operations per second.",
+    ),
     Row("dns", &["dns_servers"], Each, "dns", "DNS servers."),
     Row("dns_option", &["dns_opts"], Text, "dns-option", "DNS resolver options."),
     Row("dns_search", &["dns_search_domains"], Each, "dns-search", "DNS search domains."),
     Row("entrypoint", &[], Text, "entrypoint", "Command that overrides the image's entrypoint."),
     Row("env_file", &["env_files"], Each, "env-file", "Files to read environment variables from."),
     Row("env_host", &[], Flag, "env-host", "Pass the environment of `podman` to the container."),
-    Row("env_merge", &[], Pairs, "env-merge", "Environment variables derived from the image's variables."),
-    Row("etc_hosts", &["add_hosts"], Colons, "add-host", "Hostnames and their IP addresses to add to /etc/hosts."),
+    Row(
+        "env_merge",
+        &[],
+        Pairs,
+        "env-merge",
+        "Environment variables derived from the image's variables.",
+    ),
+    Row(
+        "etc_hosts",
+        &["add_hosts"],
+        Colons,
+        "add-host",
+        "Hostnames and their IP addresses to add to /etc/hosts.",
+    ),
     Row("expose", &["exposed", "exposed_ports"], Each, "expose", "Ports to expose."),
     Row("gidmap", &[], Each, "gidmap", "GID mappings for the user namespace."),
     Row("gpus", &[], Text, "gpus", "GPUs to make available."),
-    Row("group_add", &["groups"], Each, "group-add", "Supplementary groups for the container's user."),
+    Row(
+        "group_add",
+        &["groups"],
+        Each,
+        "group-add",
+        "Supplementary groups for the container's user.",
+    ),
     Row("group_entry", &[], Text, "group-entry", "Entry to write to the container's /etc/group."),
     Row("health_startup_cmd", &[], Text, "health-startup-cmd", "Startup health check command."),
-    Row("health_startup_interval", &[], Text, "health-startup-interval", "Interval between startup health checks."),
-    Row("health_startup_retries", &[], Text, "health-startup-retries", "Number of times the startup health check may fail."),
-    Row("health_startup_success", &[], Text, "health-startup-success", "Number of times the startup check must succeed."),
-    Row("health_startup_timeout", &[], Text, "health-startup-timeout", "Timeout for each startup health check."),
+    Row(
+        "health_startup_interval",
+        &[],
+        Text,
+        "health-startup-interval",
+        "Interval between startup health checks.",
+    ),
+    Row(
+        "health_startup_retries",
+        &[],
+        Text,
+        "health-startup-retries",
+        "Number of times the startup health check may fail.",
+    ),
+    Row(
+        "health_startup_success",
+        &[],
+        Text,
+        "health-startup-success",
+        "Number of times the startup check must succeed.",
+    ),
+    Row(
+        "health_startup_timeout",
+        &[],
+        Text,
+        "health-startup-timeout",
+        "Timeout for each startup health check.",
+    ),
     Row("healthcheck", &["health_cmd"], Text, "health-cmd", "Health check command."),
-    Row("healthcheck_failure_action", &["health_on_failure"], Text, "health-on-failure", "Action to take if the container is unhealthy."),
-    Row("healthcheck_interval", &["health_interval"], Text, "health-interval", "Interval between health checks."),
-    Row("healthcheck_retries", &["health_retries"], Text, "health-retries", "Number of times the health check may fail."),
-    Row("healthcheck_start_period", &["health_start_period"], Text, "health-start-period", "Grace period for the container to start."),
-    Row("healthcheck_timeout", &["health_timeout"], Text, "health-timeout", "Timeout for each health check."),
+    Row(
+        "healthcheck_failure_action",
+        &["health_on_failure"],
+        Text,
+        "health-on-failure",
+        "Action to take if the container is unhealthy.",
+    ),
+    Row(
+        "healthcheck_interval",
+        &["health_interval"],
+        Text,
+        "health-interval",
+        "Interval between health checks.",
+    ),
+    Row(
+        "healthcheck_retries",
+        &["health_retries"],
+        Text,
+        "health-retries",
+        "Number of times the health check may fail.",
+    ),
+    Row(
+        "healthcheck_start_period",
+        &["health_start_period"],
+        Text,
+        "health-start-period",
+        "Grace period for the container to start.",
+    ),
+    Row(
+        "healthcheck_timeout",
+        &["health_timeout"],
+        Text,
+        "health-timeout",
+        "Timeout for each health check.",
+    ),
     Row("hooks_dir", &[], Each, "hooks-dir", "Directories that contain OCI hooks."),
     Row("hostname", &[], Text, "hostname", "Hostname to set."),
     Row("hostuser", &[], Text, "hostuser", "Host user account to add to the container."),
-    Row("http_proxy", &[], Flag, "http-proxy", "Pass proxy environment variables to the container."),
-    Row("image_volume", &[], Text, "image-volume", "How to handle volumes that the image declares."),
+    Row(
+        "http_proxy",
+        &[],
+        Flag,
+        "http-proxy",
+        "Pass proxy environment variables to the container.",
+    ),
+    Row(
+        "image_volume",
+        &[],
+        Text,
+        "image-volume",
+        "How to handle volumes that the image declares.",
+    ),
     Row("init", &[], Flag, "init", "Run a minimal init process in the container."),
-    Row("init_ctr", &[], Text, "init-ctr", "Init container type. Init containers run before the pod's other containers."),
+    Row(
+        "init_ctr",
+        &[],
+        Text,
+        "init-ctr",
+        "Init container type. Init containers run before the pod's other containers.",
+    ),
     Row("init_path", &[], Text, "init-path", "Path of the binary to use for `init`."),
     Row("interactive", &[], Flag, "interactive", "Keep standard input open."),
     Row("ip", &[], Text, "ip", "Static IPv4 address."),
@@ -168,58 +347,178 @@ pub(super) const OPTIONS: &[Row] = &[
     Row("log_opt", &["log_options"], Pairs, "log-opt", "Options for the logging driver."),
     Row("mac_address", &[], Text, "mac-address", "Static MAC address."),
     Row("memory", &[], Text, "memory", "Memory limit."),
-    Row("memory_reservation", &[], Text, "memory-reservation", "Soft memory limit, which applies if the host is low on memory."),
+    Row(
+        "memory_reservation",
+        &[],
+        Text,
+        "memory-reservation",
+        "Soft memory limit, which applies if the host is low on memory.",
+    ),
     Row("memory_swap", &[], Text, "memory-swap", "Combined limit for memory and swap."),
-    Row("memory_swappiness", &[], Text, "memory-swappiness", "Tendency to swap out memory, from 0 to 100."),
-    Row("mount", &["mounts"], Each, "mount", "File systems to mount, as `type=bind,source=…,destination=…`."),
-    Row("network", &["net", "network_mode"], Each, "network", "Networks to join, or a mode such as `host` or `none`."),
-    Row("network_aliases", &["network_alias"], Each, "network-alias", "Additional DNS names on the container's networks."),
+    Row(
+        "memory_swappiness",
+        &[],
+        Text,
+        "memory-swappiness",
+        "Tendency to swap out memory, from 0 to 100.",
+    ),
+    Row(
+        "mount",
+        &["mounts"],
+        Each,
+        "mount",
+        "File systems to mount, as `type=bind,source=…,destination=…`.",
+    ),
+    Row(
+        "network",
+        &["net", "network_mode"],
+        Each,
+        "network",
+        "Networks to join, or a mode such as `host` or `none`.",
+    ),
+    Row(
+        "network_aliases",
+        &["network_alias"],
+        Each,
+        "network-alias",
+        "Additional DNS names on the container's networks.",
+    ),
     Row("no_healthcheck", &[], Flag, "no-healthcheck", "Disable health checks."),
     Row("no_hosts", &[], Flag, "no-hosts", "Do not modify the image's /etc/hosts."),
-    Row("oom_kill_disable", &[], Flag, "oom-kill-disable", "Disable the OOM killer for the container."),
-    Row("oom_score_adj", &[], Text, "oom-score-adj", "OOM score adjustment. Processes with higher scores are killed first."),
+    Row(
+        "oom_kill_disable",
+        &[],
+        Flag,
+        "oom-kill-disable",
+        "Disable the OOM killer for the container.",
+    ),
+    Row(
+        "oom_score_adj",
+        &[],
+        Text,
+        "oom-score-adj",
+        "OOM score adjustment. Processes with higher scores are killed first.",
+    ),
     Row("os", &[], Text, "os", "Operating system of the image."),
     Row("passwd", &[], Flag, "passwd", "Add the container's user to its /etc/passwd."),
-    Row("passwd_entry", &[], Text, "passwd-entry", "Entry to write to the container's /etc/passwd."),
+    Row(
+        "passwd_entry",
+        &[],
+        Text,
+        "passwd-entry",
+        "Entry to write to the container's /etc/passwd.",
+    ),
     Row("personality", &[], Text, "personality", "Linux execution domain."),
     Row("pid", &["pid_mode"], Text, "pid", "PID namespace mode."),
-    Row("pid_file", &[], Text, "pidfile", "File to write the PID of the container's main process to."),
+    Row(
+        "pid_file",
+        &[],
+        Text,
+        "pidfile",
+        "File to write the PID of the container's main process to.",
+    ),
     Row("pids_limit", &[], Text, "pids-limit", "Maximum number of processes."),
     Row("platform", &[], Text, "platform", "Platform of the image."),
     Row("pod", &[], Text, "pod", "Pod to run the container in."),
     Row("pod_id_file", &[], Text, "pod-id-file", "File that holds the pod ID."),
     Row("preserve_fd", &[], Each, "preserve-fd", "File descriptors to pass to the container."),
-    Row("preserve_fds", &[], Text, "preserve-fds", "Number of additional file descriptors to pass to the container."),
-    Row("privileged", &[], Flag, "privileged", "Run in privileged mode (dangerous: disables most isolation from the host)."),
-    Row("publish", &["ports", "published", "published_ports"], Each, "publish", "Ports to publish, as `HOST:CONTAINER`."),
+    Row(
+        "preserve_fds",
+        &[],
+        Text,
+        "preserve-fds",
+        "Number of additional file descriptors to pass to the container.",
+    ),
+    Row(
+        "privileged",
+        &[],
+        Flag,
+        "privileged",
+        "Run in privileged mode (dangerous: disables most isolation from the host).",
+    ),
+    Row(
+        "publish",
+        &["ports", "published", "published_ports"],
+        Each,
+        "publish",
+        "Ports to publish, as `HOST:CONTAINER`.",
+    ),
     Row("publish_all", &[], Flag, "publish-all", "Publish all exposed ports on the host."),
-    Row("pull", &[], Text, "pull", "When to pull the image: `missing`, `always`, `never` or `newer`."),
+    Row(
+        "pull",
+        &[],
+        Text,
+        "pull",
+        "When to pull the image: `missing`, `always`, `never` or `newer`.",
+    ),
     Row("rdt_class", &[], Text, "rdt-class", "Intel RDT resource class."),
     Row("read_only", &[], Flag, "read-only", "Make the root file system read-only."),
-    Row("read_only_tmpfs", &[], Flag, "read-only-tmpfs", "Keep /run and /tmp writable if `read_only` is set."),
+    Row(
+        "read_only_tmpfs",
+        &[],
+        Flag,
+        "read-only-tmpfs",
+        "Keep /run and /tmp writable if `read_only` is set.",
+    ),
     Row("requires", &[], Each, "requires", "Containers that must start before this one."),
     Row("restart_policy", &[], Text, "restart", "Restart policy to apply when a container exits."),
     Row("retry", &[], Text, "retry", "Number of times to retry pulling the image."),
     Row("retry_delay", &[], Text, "retry-delay", "Delay between attempts to pull the image."),
     Row("rm", &["remove", "auto_remove"], Flag, "rm", "Remove the container when it exits."),
     Row("rmi", &[], Flag, "rmi", "Also remove the image when the container exits."),
-    Row("rootfs", &[], Flag, "rootfs", "Treat `image` as the path of a root file system directory."),
+    Row(
+        "rootfs",
+        &[],
+        Flag,
+        "rootfs",
+        "Treat `image` as the path of a root file system directory.",
+    ),
     Row("sdnotify", &[], Text, "sdnotify", "How systemd is notified that the container is ready."),
-    Row("seccomp_policy", &[], Text, "seccomp-policy", "Policy for choosing the seccomp profile, which limits system calls."),
+    Row(
+        "seccomp_policy",
+        &[],
+        Text,
+        "seccomp-policy",
+        "Policy for choosing the seccomp profile, which limits system calls.",
+    ),
     Row("secrets", &[], Each, "secret", "Podman secrets to make available to the container."),
-    Row("security_opt", &[], Each, "security-opt", "Security options, such as SELinux and seccomp settings."),
+    Row(
+        "security_opt",
+        &[],
+        Each,
+        "security-opt",
+        "Security options, such as SELinux and seccomp settings.",
+    ),
     Row("shm_size", &[], Text, "shm-size", "Size of /dev/shm."),
     Row("shm_size_systemd", &[], Text, "shm-size-systemd", "Size of the tmpfs mounts for systemd."),
     Row("sig_proxy", &[], Flag, "sig-proxy", "Forward signals to the container."),
     Row("stop_signal", &[], Text, "stop-signal", "Signal that stops the container."),
     Row("stop_timeout", &[], Text, "stop-timeout", "Seconds to wait for the container to stop."),
-    Row("subgidname", &[], Text, "subgidname", "Name of the /etc/subgid entry to use for GID mapping."),
-    Row("subuidname", &[], Text, "subuidname", "Name of the /etc/subuid entry to use for UID mapping."),
+    Row(
+        "subgidname",
+        &[],
+        Text,
+        "subgidname",
+        "Name of the /etc/subgid entry to use for GID mapping.",
+    ),
+    Row(
+        "subuidname",
+        &[],
+        Text,
+        "subuidname",
+        "Name of the /etc/subuid entry to use for UID mapping.",
+    ),
     Row("sysctl", &[], Pairs, "sysctl", "Kernel parameters to set."),
     Row("systemd", &[], Text, "systemd", "Whether to run the container in systemd mode."),
     Row("timeout", &[], Text, "timeout", "Maximum run time of the container, in seconds."),
     Row("timezone", &[], Text, "tz", "Time zone of the container."),
-    Row("tls_verify", &[], Flag, "tls-verify", "Require HTTPS and verify registry certificates. Disabling this is insecure."),
+    Row(
+        "tls_verify",
+        &[],
+        Flag,
+        "tls-verify",
+        "Require HTTPS and verify registry certificates. Disabling this is insecure.",
+    ),
     Row("tmpfs", &[], Colons, "tmpfs", "Directories to mount as tmpfs, with their mount options."),
     Row("tty", &[], Flag, "tty", "Allocate a pseudo-terminal."),
     Row("uidmap", &[], Each, "uidmap", "UID mappings for the user namespace."),
@@ -231,7 +530,13 @@ pub(super) const OPTIONS: &[Row] = &[
     Row("userns", &["userns_mode"], Text, "userns", "User namespace mode."),
     Row("uts", &[], Text, "uts", "UTS (hostname) namespace mode."),
     Row("variant", &[], Text, "variant", "Architecture variant of the image."),
-    Row("volume", &["volumes"], Each, "volume", "Directories and volumes to mount, as `HOST:CONTAINER:OPTIONS`."),
+    Row(
+        "volume",
+        &["volumes"],
+        Each,
+        "volume",
+        "Directories and volumes to mount, as `HOST:CONTAINER:OPTIONS`.",
+    ),
     Row("volumes_from", &[], Each, "volumes-from", "Containers whose volumes are also mounted."),
     Row("workdir", &["working_dir"], Text, "workdir", "Working directory inside the container."),
 ];

@@ -74,20 +74,80 @@ const SHARED_OPTIONS: &str = "blkio_weight cgroup_parent cpu_shares cpus cpuset_
     security_opt shm_size shm_size_systemd subgidname subuidname sysctl uidmap userns uts volume volumes_from";
 
 const POD_OPTIONS: &[Row] = &[
-    Row("add_host", &[], Shape::Each, "add-host", "Entries to add to /etc/hosts, as `NAME:ADDRESS`."),
-    Row("blkio_weight_device", &[], Shape::Each, "blkio-weight-device", "Relative block I/O weights, as `DEVICE:WEIGHT`."),
+    Row(
+        "add_host",
+        &[],
+        Shape::Each,
+        "add-host",
+        "Entries to add to /etc/hosts, as `NAME:ADDRESS`.",
+    ),
+    Row(
+        "blkio_weight_device",
+        &[],
+        Shape::Each,
+        "blkio-weight-device",
+        "Relative block I/O weights, as `DEVICE:WEIGHT`.",
+    ),
     Row("dns_opt", &["dns_option"], Shape::Each, "dns-option", "DNS resolver options."),
-    Row("exit_policy", &[], Shape::Text, "exit-policy", "What the pod does when its last container exits: `stop` or `continue`."),
-    Row("infra", &[], Shape::Flag, "infra", "Create an infra container, which holds the pod's shared namespaces."),
-    Row("infra_command", &[], Shape::Text, "infra-command", "Command to run in the infra container."),
-    Row("infra_conmon_pidfile", &[], Shape::Text, "infra-conmon-pidfile", "File for the PID of the infra container's `conmon` monitor."),
+    Row(
+        "exit_policy",
+        &[],
+        Shape::Text,
+        "exit-policy",
+        "What the pod does when its last container exits: `stop` or `continue`.",
+    ),
+    Row(
+        "infra",
+        &[],
+        Shape::Flag,
+        "infra",
+        "Create an infra container, which holds the pod's shared namespaces.",
+    ),
+    Row(
+        "infra_command",
+        &[],
+        Shape::Text,
+        "infra-command",
+        "Command to run in the infra container.",
+    ),
+    Row(
+        "infra_conmon_pidfile",
+        &[],
+        Shape::Text,
+        "infra-conmon-pidfile",
+        "File for the PID of the infra container's `conmon` monitor.",
+    ),
     Row("infra_image", &[], Shape::Text, "infra-image", "Image of the infra container."),
     Row("infra_name", &[], Shape::Text, "infra-name", "Name of the infra container."),
-    Row("network", &[], Shape::Each, "network", "Networks to join, or a mode such as `host` or `none`."),
-    Row("network_alias", &["network_aliases"], Shape::Each, "network-alias", "Additional DNS names on the pod's networks."),
+    Row(
+        "network",
+        &[],
+        Shape::Each,
+        "network",
+        "Networks to join, or a mode such as `host` or `none`.",
+    ),
+    Row(
+        "network_alias",
+        &["network_aliases"],
+        Shape::Each,
+        "network-alias",
+        "Additional DNS names on the pod's networks.",
+    ),
     Row("publish", &["ports"], Shape::Each, "publish", "Ports to publish, as `HOST:CONTAINER`."),
-    Row("share", &[], Shape::Text, "share", "Namespaces that the pod's containers share, e.g. `ipc,net,uts`."),
-    Row("share_parent", &[], Shape::Flag, "share-parent", "Use the pod's cgroup as the parent of its containers' cgroups."),
+    Row(
+        "share",
+        &[],
+        Shape::Text,
+        "share",
+        "Namespaces that the pod's containers share, e.g. `ipc,net,uts`.",
+    ),
+    Row(
+        "share_parent",
+        &[],
+        Shape::Flag,
+        "share-parent",
+        "Use the pod's cgroup as the parent of its containers' cgroups.",
+    ),
 ];
 
 /// Returns the table of pod options: their own, and those shared with containers.
@@ -105,7 +165,9 @@ pub struct Args {
 
 impl Arguments for Args {
     fn declared() -> &'static [Argument] {
-        static ALL: LazyLock<Vec<Argument>> = LazyLock::new(|| Own::declared().iter().copied().chain(rows().map(Row::argument)).collect());
+        static ALL: LazyLock<Vec<Argument>> = LazyLock::new(|| {
+            Own::declared().iter().copied().chain(rows().map(Row::argument)).collect()
+        });
         &ALL
     }
     fn parse(module: &str, given: &Map) -> Result<Args, ArgumentError> {
@@ -136,20 +198,34 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut actions = Vec::new();
     if own.state == State::Absent {
         if there {
-            let change =
-                Change::new(Action::Delete, KIND, name).field("state", before.get("state").cloned().unwrap_or_default(), Value::Null);
-            host.make_so(change, Value::Null, |host| host.carry_out_quietly(&[pod(args, ["rm", "--force", name])]))?;
+            let change = Change::new(Action::Delete, KIND, name).field(
+                "state",
+                before.get("state").cloned().unwrap_or_default(),
+                Value::Null,
+            );
+            host.make_so(change, Value::Null, |host| {
+                host.carry_out_quietly(&[pod(args, ["rm", "--force", name])])
+            })?;
             actions.push(Value::from(format!("deleted {name}")));
         }
-        return Ok(Outcome::new().with("actions", Value::list(actions)).with("pod", Map::default()));
+        return Ok(Outcome::new()
+            .with("actions", Value::list(actions))
+            .with("pod", Map::default()));
     }
-    let create = pod(args, ["create".to_string(), format!("--name={name}")].into_iter().chain(args.options.iter().cloned()));
+    let create = pod(
+        args,
+        ["create".to_string(), format!("--name={name}")]
+            .into_iter()
+            .chain(args.options.iter().cloned()),
+    );
     let wanted = spec::parse(&create.argv);
     // A task that stops, kills or unpauses a pod must not recreate it.
     let only_ends = matches!(own.state, State::Stopped | State::Killed | State::Unpaused);
     let differing: Vec<(String, Value, Value)> = match before.as_map() {
         // The positional argument, which is parsed as `image`, is only another way to name a pod.
-        Some(is) if !args.options.is_empty() && !only_ends => spec::difference(is, &wanted, &["state", "image"]),
+        Some(is) if !args.options.is_empty() && !only_ends => {
+            spec::difference(is, &wanted, &["state", "image"])
+        }
         _ => Vec::new(),
     };
     let make = !there || own.recreate || !differing.is_empty();
@@ -157,9 +233,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if make {
         steps.extend(there.then(|| pod(args, ["rm", "--force", name])));
         steps.push(create);
-        actions.push(Value::from(format!("{} {name}", if there { "recreated" } else { "created" })));
+        actions
+            .push(Value::from(format!("{} {name}", if there { "recreated" } else { "created" })));
     }
-    let state = before.get("state").map(ToString::to_string).filter(|_| !make).unwrap_or_else(|| "Created".into());
+    let state = before
+        .get("state")
+        .map(ToString::to_string)
+        .filter(|_| !make)
+        .unwrap_or_else(|| "Created".into());
     let step = step(own.state, &state);
     if let Some((verb, _)) = step {
         steps.push(pod(args, [verb, name]));
@@ -167,7 +248,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     if !steps.is_empty() {
         let after = step.map_or(state.as_str(), |(_, after)| after);
-        let mut change = Change::new(if there { Action::Update } else { Action::Create }, KIND, name);
+        let mut change =
+            Change::new(if there { Action::Update } else { Action::Create }, KIND, name);
         for (option, old, new) in differing {
             change = change.field(&option, old, new);
         }
@@ -203,24 +285,40 @@ fn step(wanted: State, is: &str) -> Option<(&'static str, &'static str)> {
 
 /// Builds a `podman pod …` command.
 fn pod<S: Into<String>>(args: &Args, tail: impl IntoIterator<Item = S>) -> Command {
-    Command::new([args.own.executable.clone(), "pod".to_string()].into_iter().chain(tail.into_iter().map(Into::into)))
+    Command::new(
+        [args.own.executable.clone(), "pod".to_string()]
+            .into_iter()
+            .chain(tail.into_iter().map(Into::into)),
+    )
 }
 
 fn inspect(args: &Args, host: &mut Host) -> Result<Option<Json>, ModuleError> {
     let output = host.query(&pod(args, ["inspect", &args.own.name]))?;
     if !output.success() {
         let gone = output.errors().to_lowercase().contains("no such");
-        return if gone { Ok(None) } else { output.require("Podman cannot look at the pod").map(|_| None) };
+        return if gone {
+            Ok(None)
+        } else {
+            output.require("Podman cannot look at the pod").map(|_| None)
+        };
     }
-    let json: Json = serde_json::from_slice(&output.stdout).map_err(|e| Failure::new(format!("Podman's answer is no JSON: {e}")))?;
+    let json: Json = serde_json::from_slice(&output.stdout)
+        .map_err(|e| Failure::new(format!("Podman's answer is no JSON: {e}")))?;
     // Podman 5 returns a list.
     Ok(Some(if json.is_array() { json[0].clone() } else { json }))
 }
 
-/// Returns the options that the pod was created with and its `state`, or null if there is no such pod.
+/// Returns the options that the pod was created with and its `state`, or null if there is no such
+/// pod.
 fn observe(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
     let Some(pod) = inspect(args, host)? else { return Ok(Value::Null) };
-    let words: Vec<String> = pod["CreateCommand"].as_array().into_iter().flatten().filter_map(Json::as_str).map(str::to_string).collect();
+    let words: Vec<String> = pod["CreateCommand"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(Json::as_str)
+        .map(str::to_string)
+        .collect();
     let mut is = spec::parse(&words);
     is.insert(Value::str("state"), Value::str(pod["State"].as_str().unwrap_or_default()));
     Ok(is.into())
@@ -232,7 +330,13 @@ fn finish(args: &Args, made: bool, host: &mut Host) -> Result<Outcome, ModuleErr
     let own = &args.own;
     let (planned, mut outcome) = (!host.is_settled(KIND, &own.name), Outcome::new());
     if !own.generate_systemd.is_empty() {
-        let source = unit::Source { program: &own.executable, kind: "pod", name: &own.name, secret: false, made: planned || made };
+        let source = unit::Source {
+            program: &own.executable,
+            kind: "pod",
+            name: &own.name,
+            secret: false,
+            made: planned || made,
+        };
         outcome = match source.generate(&own.generate_systemd, planned, host)? {
             Some(units) => outcome.with("podman_systemd", units),
             None => outcome.with_unknown("podman_systemd"),
@@ -241,7 +345,10 @@ fn finish(args: &Args, made: bool, host: &mut Host) -> Result<Outcome, ModuleErr
     if planned {
         return Ok(outcome.with_unknown("pod"));
     }
-    Ok(outcome.with("pod", inspect(args, host)?.map_or_else(|| Map::default().into(), |json| Value::from_json(&json))))
+    Ok(outcome.with(
+        "pod",
+        inspect(args, host)?.map_or_else(|| Map::default().into(), |json| Value::from_json(&json)),
+    ))
 }
 
 #[cfg(test)]
@@ -272,7 +379,12 @@ esac
             args["name"] = json!("shop");
             args["executable"] = json!("/scratch/podman");
             let (_, changes) = bench.law(&MODULE, args);
-            changes.iter().flat_map(|change| &change.fields).map(|field| field.name.clone()).collect::<Vec<_>>().join(" ")
+            changes
+                .iter()
+                .flat_map(|change| &change.fields)
+                .map(|field| field.name.clone())
+                .collect::<Vec<_>>()
+                .join(" ")
         };
         assert_eq!(fields(json!({"ports": ["80:80"], "state": "started"})), "state");
         assert_eq!(fields(json!({"ports": ["81:80"], "state": "started"})), "publish");
@@ -287,7 +399,8 @@ esac
         bench.program("podman", PODMAN);
         let args = json!({"name": "shop", "gpus": "all", "ip6": "fd00::5", "shm_size_systemd": "1m", "subgidname": "groups", "subuidname": "users", "debug": true});
         let said = crate::tests::bench::returned(&bench.apply(&MODULE, args).0, "podman_actions");
-        let options = "--gpus=all --ip6=fd00::5 --shm-size-systemd=1m --subgidname=groups --subuidname=users";
+        let options =
+            "--gpus=all --ip6=fd00::5 --shm-size-systemd=1m --subgidname=groups --subuidname=users";
         assert_eq!(said, format!("['podman pod create --name=shop {options}']"));
     }
 }

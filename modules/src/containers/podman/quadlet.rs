@@ -86,17 +86,25 @@ pub(super) struct Place<'a> {
     pub(super) secret: bool,
 }
 
-/// Renders a quadlet's `[Container]` section from pairs of Podman option and value, followed by the verbatim lines `more`.
+/// Renders a quadlet's `[Container]` section from pairs of Podman option and value, followed by the
+/// verbatim lines `more`.
 pub(super) fn text(options: &[(String, String)], more: &[String]) -> String {
     let mut rows: Vec<(usize, String)> = Vec::new();
-    let mut add = |name: &str, value: &str| match QUADLET_KEYS.iter().position(|(option, _)| *option == name) {
+    let mut add = |name: &str, value: &str| match QUADLET_KEYS
+        .iter()
+        .position(|(option, _)| *option == name)
+    {
         Some(at) => {
             let key = QUADLET_KEYS[at].1;
-            let value =
-                if matches!(name, "env" | "label" | "annotation") { systemd_quoted(value) } else { value.replace(['\n', '\r'], " ") };
+            let value = if matches!(name, "env" | "label" | "annotation") {
+                systemd_quoted(value)
+            } else {
+                value.replace(['\n', '\r'], " ")
+            };
             rows.push((at, format!("{key}={value}")));
         }
-        None => rows.push((usize::MAX, format!("PodmanArgs=--{name}{}", podman_args_suffix(name, value)))),
+        None => rows
+            .push((usize::MAX, format!("PodmanArgs=--{name}{}", podman_args_suffix(name, value)))),
     };
     for (name, value) in options {
         match (name.as_str(), value.split_once(':')) {
@@ -109,7 +117,8 @@ pub(super) fn text(options: &[(String, String)], more: &[String]) -> String {
         }
     }
     rows.sort_by_key(|(at, _)| *at);
-    let lines = rows.iter().map(|(_, line)| line.as_str()).chain(more.iter().map(|line| line.trim_end()));
+    let lines =
+        rows.iter().map(|(_, line)| line.as_str()).chain(more.iter().map(|line| line.trim_end()));
     std::iter::once("[Container]").chain(lines).map(|line| format!("{line}\n")).collect()
 }
 
@@ -119,10 +128,14 @@ fn systemd_quoted(value: &str) -> String {
     if !value.contains(|c: char| c.is_whitespace() || matches!(c, '\'' | '"' | '\\')) {
         return value.to_string();
     }
-    format!("'{}'", value.replace('\\', r"\\").replace('\'', r"\'").replace('\n', r"\n").replace('\r', r"\r"))
+    format!(
+        "'{}'",
+        value.replace('\\', r"\\").replace('\'', r"\'").replace('\n', r"\n").replace('\r', r"\r")
+    )
 }
 
-/// Formats what follows `--name` in a `PodmanArgs=` line, for an option that has no quadlet key of its own.
+/// Formats what follows `--name` in a `PodmanArgs=` line, for an option that has no quadlet key of
+/// its own.
 fn podman_args_suffix(name: &str, value: &str) -> String {
     match value {
         "true" => String::new(),
@@ -145,8 +158,14 @@ pub(super) fn write(place: &Place<'_>, text: &str, host: &mut Host) -> Result<()
     let there = host.files().stat(&file)?.is_some();
     let usual = (!there).then_some(Mode::Bits(0o640));
     let entry = Some(Entry::File(Content::of(text.as_bytes().to_vec())));
-    host.files().converge(&folder, &Desired { entry: Some(Entry::Directory), ..Desired::default() })?;
-    let desired = Desired { entry, mode: place.mode.cloned().or(usual), secret: place.secret, ..Desired::default() };
+    host.files()
+        .converge(&folder, &Desired { entry: Some(Entry::Directory), ..Desired::default() })?;
+    let desired = Desired {
+        entry,
+        mode: place.mode.cloned().or(usual),
+        secret: place.secret,
+        ..Desired::default()
+    };
     host.files().converge(&file, &desired).map(drop)
 }
 
@@ -156,7 +175,14 @@ mod tests {
 
     #[test]
     fn lines_of_options() {
-        let options = [("name", "web"), ("user", "0:5"), ("env", "B=x y"), ("image", "app:1"), ("privileged", "true"), ("memory", "64m")];
+        let options = [
+            ("name", "web"),
+            ("user", "0:5"),
+            ("env", "B=x y"),
+            ("image", "app:1"),
+            ("privileged", "true"),
+            ("memory", "64m"),
+        ];
         let options = options.map(|(name, value)| (name.to_string(), value.to_string()));
         let text = text(&options, &["[Install]\nWantedBy=default.target\n".into()]);
         let wanted = "[Container]\nContainerName=web\nEnvironment='B=x y'\nGroup=5\nImage=app:1\nUser=0\nPodmanArgs=--privileged\n\

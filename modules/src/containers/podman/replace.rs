@@ -35,16 +35,23 @@ impl Replacement<'_> {
         &self.args.own.name
     }
 
-    /// Returns the Podman commands in three phases: rename the old container aside; create the new one, stop the old and start the new;
-    /// remove the old.
+    /// Returns the Podman commands in three phases: rename the old container aside; create the new
+    /// one, stop the old and start the new; remove the old.
     fn phases(&self) -> [Vec<Command>; 3] {
         let (name, aside) = (self.name(), name_of_old(self.name()));
         let keep = (self.called != aside).then(|| podman(self.args, ["rename", name, &aside]));
         let mut make = vec![create(self.args, self.image, &self.volumes)];
         if self.ran {
             let own = &self.args.own;
-            let time = own.delete_time.as_ref().or(own.stop_time.as_ref()).map(|time| format!("--time={time}"));
-            make.push(podman(self.args, ["stop".to_string()].into_iter().chain(time).chain([aside.clone()])));
+            let time = own
+                .delete_time
+                .as_ref()
+                .or(own.stop_time.as_ref())
+                .map(|time| format!("--time={time}"));
+            make.push(podman(
+                self.args,
+                ["stop".to_string()].into_iter().chain(time).chain([aside.clone()]),
+            ));
         }
         make.extend(self.goal.then(|| podman(self.args, ["start", name])));
         [keep.into_iter().collect(), make, vec![remove_called(self.args, &aside)]]
@@ -59,7 +66,10 @@ impl Replacement<'_> {
     pub(super) fn carry_out(&self, host: &mut Host) -> Result<(), ModuleError> {
         let [keep, make, dismiss] = self.phases();
         host.carry_out_quietly(&keep)?;
-        let done = host.carry_out_quietly(&make).and_then(|()| self.watch_startup(host)).and_then(|()| host.carry_out_quietly(&dismiss));
+        let done = host
+            .carry_out_quietly(&make)
+            .and_then(|()| self.watch_startup(host))
+            .and_then(|()| host.carry_out_quietly(&dismiss));
         let Err(ModuleError::Failed(mut failure)) = done else { return done };
         match self.roll_back(host) {
             Ok(()) => {
@@ -68,7 +78,10 @@ impl Replacement<'_> {
             }
             Err(ModuleError::Failed(other)) => {
                 let aside = name_of_old(self.name());
-                failure.message += &format!("; the old container, now called {aside}, could not be put back: {}", other.message);
+                failure.message += &format!(
+                    "; the old container, now called {aside}, could not be put back: {}",
+                    other.message
+                );
             }
             Err(other) => return Err(other),
         }
@@ -91,12 +104,17 @@ impl Replacement<'_> {
         while self.ran && self.goal && Instant::now() < end {
             let output = host.query(&podman(self.args, ["inspect", self.name()]))?;
             let all: Json = serde_json::from_slice(&output.stdout).unwrap_or_default();
-            let (state, again) = (&all[0]["State"], all[0]["RestartCount"].as_i64().unwrap_or(0) > 0);
+            let (state, again) =
+                (&all[0]["State"], all[0]["RestartCount"].as_i64().unwrap_or(0) > 0);
             let status = state["ExitCode"].as_i64().unwrap_or(0);
             if again || state["Running"] == false && status != 0 {
                 let said = host.query(&podman(self.args, ["logs", "--tail=10", self.name()]))?;
                 let said = format!("{}{}", said.text(), said.errors());
-                let message = format!("the new container {} ends at once, with status {status}: {}", self.name(), said.trim());
+                let message = format!(
+                    "the new container {} ends at once, with status {status}: {}",
+                    self.name(),
+                    said.trim()
+                );
                 return Err(Failure::new(message).with("status", status).into());
             }
             if state["Running"] != true {

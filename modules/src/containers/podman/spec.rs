@@ -5,8 +5,20 @@ use protocol::value::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Options that affect only how the container is created, not the result.
-const IGNORED_OPTIONS: [&str; 12] =
-    ["authfile", "cidfile", "detach", "log-level", "name", "pull", "quiet", "replace", "retry", "retry-delay", "sig-proxy", "tls-verify"];
+const IGNORED_OPTIONS: [&str; 12] = [
+    "authfile",
+    "cidfile",
+    "detach",
+    "log-level",
+    "name",
+    "pull",
+    "quiet",
+    "replace",
+    "retry",
+    "retry-delay",
+    "sig-proxy",
+    "tls-verify",
+];
 /// Options that take no value, in addition to the flags in `OPTIONS`.
 const FLAGS: [&str; 5] = ["detach", "infra", "quiet", "replace", "share-parent"];
 const SHORT_OPTIONS: [(char, &str); 15] = [
@@ -28,7 +40,10 @@ const SHORT_OPTIONS: [(char, &str); 15] = [
 ];
 
 fn is_flag(name: &str) -> bool {
-    FLAGS.contains(&name) || OPTIONS.iter().any(|Row(_, _, shape, option, _)| *option == name && *shape == Shape::Flag)
+    FLAGS.contains(&name)
+        || OPTIONS
+            .iter()
+            .any(|Row(_, _, shape, option, _)| *option == name && *shape == Shape::Flag)
 }
 
 /// Returns true if the name is that of an anonymous volume: 64 hex digits.
@@ -36,21 +51,30 @@ pub(super) fn is_unnamed(volume: &str) -> bool {
     volume.len() == 64 && volume.bytes().all(|b| b.is_ascii_hexdigit())
 }
 
-/// Parses a `podman create` or `podman run` command line into a map of long option names, `image` and `command`. Keeps only the names of
-/// `env`, and drops options that do not describe the result.
+/// Parses a `podman create` or `podman run` command line into a map of long option names, `image`
+/// and `command`. Keeps only the names of `env`, and drops options that do not describe the result.
 pub(super) fn parse(argv: &[String]) -> Map {
     let mut options: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    let verb = argv.iter().position(|word| word == "create" || word == "run").map_or(argv.len(), |at| at + 1);
+    let verb = argv
+        .iter()
+        .position(|word| word == "create" || word == "run")
+        .map_or(argv.len(), |at| at + 1);
     let mut rest = argv[verb..].iter();
     let mut image = String::new();
     while let Some(word) = rest.next() {
         let mut add = |name: &str, value: Option<&str>| {
-            let value = value.map(str::to_string).or_else(|| if is_flag(name) { Some("true".into()) } else { rest.next().cloned() });
+            let value = value
+                .map(str::to_string)
+                .or_else(|| if is_flag(name) { Some("true".into()) } else { rest.next().cloned() });
             let mut value = value.unwrap_or_default();
             if name == "env" {
                 value.truncate(value.find('=').unwrap_or(value.len()));
             }
-            options.entry(name.to_string()).or_default().push(if is_flag(name) { value.to_lowercase() } else { value });
+            options.entry(name.to_string()).or_default().push(if is_flag(name) {
+                value.to_lowercase()
+            } else {
+                value
+            });
         };
         if let Some(long) = word.strip_prefix("--") {
             match long.split_once('=') {
@@ -64,7 +88,9 @@ pub(super) fn parse(argv: &[String]) -> Map {
             break;
         };
         for (at, letter) in letters.char_indices() {
-            let Some((_, name)) = SHORT_OPTIONS.iter().find(|(short, _)| *short == letter) else { break };
+            let Some((_, name)) = SHORT_OPTIONS.iter().find(|(short, _)| *short == letter) else {
+                break;
+            };
             let after = &letters[at + letter.len_utf8()..];
             if is_flag(name) {
                 add(name, None);
@@ -79,7 +105,9 @@ pub(super) fn parse(argv: &[String]) -> Map {
         .filter_map(|(name, mut values)| {
             // Ignore anonymous volumes: they were carried over from a previous container, not set
             // by a task.
-            values.retain(|value| name != "volume" || !is_unnamed(value.split(':').next().unwrap_or_default()));
+            values.retain(|value| {
+                name != "volume" || !is_unnamed(value.split(':').next().unwrap_or_default())
+            });
             values.sort();
             (!values.is_empty()).then(|| (Value::from(name), Value::from(values.join(" "))))
         })
@@ -89,14 +117,21 @@ pub(super) fn parse(argv: &[String]) -> Map {
     found
 }
 
-/// Returns the keys whose values differ between two maps, except those in `but`, as tuples of name, before and after.
+/// Returns the keys whose values differ between two maps, except those in `but`, as tuples of name,
+/// before and after.
 pub(super) fn difference(is: &Map, to_be: &Map, but: &[&str]) -> Vec<(String, Value, Value)> {
     let names: BTreeSet<String> = is.keys().chain(to_be.keys()).map(ToString::to_string).collect();
     let values = |name: String| {
-        let [before, after] = [is, to_be].map(|map| map.get(name.as_str()).cloned().unwrap_or_default());
+        let [before, after] =
+            [is, to_be].map(|map| map.get(name.as_str()).cloned().unwrap_or_default());
         (name, before, after)
     };
-    names.into_iter().filter(|name| !but.contains(&name.as_str())).map(values).filter(|(_, before, after)| before != after).collect()
+    names
+        .into_iter()
+        .filter(|name| !but.contains(&name.as_str()))
+        .map(values)
+        .filter(|(_, before, after)| before != after)
+        .collect()
 }
 
 #[cfg(test)]
@@ -116,6 +151,9 @@ mod tests {
         ] {
             assert_eq!(parse(&words(other)), parse(&words(long)), "{other}");
         }
-        assert_ne!(parse(&words("podman run --privileged box:1 sleep 5")), parse(&words("podman run box:1 sleep 5")));
+        assert_ne!(
+            parse(&words("podman run --privileged box:1 sleep 5")),
+            parse(&words("podman run box:1 sleep 5"))
+        );
     }
 }

@@ -41,29 +41,52 @@ impl Source<'_> {
     /// Generates the systemd units, writes them to the directory `path` of `given` if set, and
     /// returns their contents by name. Returns `None` if `planned`, that is, if a plan has yet to
     /// create or change the container or pod.
-    pub(super) fn generate(&self, given: &Map, planned: bool, host: &mut Host) -> Result<Option<Map>, ModuleError> {
+    pub(super) fn generate(
+        &self,
+        given: &Map,
+        planned: bool,
+        host: &mut Host,
+    ) -> Result<Option<Map>, ModuleError> {
         let command = self.command(given);
-        let folder: Option<PathBuf> = given.get("path").map(|folder| host.expand_home(&folder.to_string()));
+        let folder: Option<PathBuf> =
+            given.get("path").map(|folder| host.expand_home(&folder.to_string()));
         if let Some(folder) = &folder {
-            host.files().converge(folder, &Desired { entry: Some(Entry::Directory), ..Desired::default() })?;
+            host.files().converge(
+                folder,
+                &Desired { entry: Some(Entry::Directory), ..Desired::default() },
+            )?;
         }
         if planned {
             if let Some(folder) = folder {
-                let word = |name: &str, usual: &str| given.get(name).map_or_else(|| usual.to_string(), ToString::to_string);
-                let (prefix, between) = (word(&format!("{}_prefix", self.kind), self.kind), word("separator", "-"));
-                self.write(&folder.join(format!("{prefix}{between}{}.service", self.name)), String::new(), host)?;
+                let word = |name: &str, usual: &str| {
+                    given.get(name).map_or_else(|| usual.to_string(), ToString::to_string)
+                };
+                let (prefix, between) =
+                    (word(&format!("{}_prefix", self.kind), self.kind), word("separator", "-"));
+                self.write(
+                    &folder.join(format!("{prefix}{between}{}.service", self.name)),
+                    String::new(),
+                    host,
+                )?;
             }
             return Ok(None);
         }
         let output = host.query(&command)?.require("Podman cannot write the units")?;
-        let json: serde_json::Value =
-            serde_json::from_slice(&output.stdout).map_err(|e| ModuleError::failed(format!("Podman's units: {e}")))?;
+        let json: serde_json::Value = serde_json::from_slice(&output.stdout)
+            .map_err(|e| ModuleError::failed(format!("Podman's units: {e}")))?;
         let units = Value::from_json(&json).as_map().cloned().unwrap_or_default();
         for (name, text) in folder.iter().flat_map(|_| &units) {
-            let file = folder.iter().map(|folder| folder.join(format!("{name}.service"))).next().unwrap_or_default();
-            let there = host.files().read(&file)?.map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+            let file = folder
+                .iter()
+                .map(|folder| folder.join(format!("{name}.service")))
+                .next()
+                .unwrap_or_default();
+            let there =
+                host.files().read(&file)?.map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
             // Ignore comments, since the header contains a timestamp.
-            if there.is_none_or(|there| without_comments(&there) != without_comments(&text.to_string())) {
+            if there
+                .is_none_or(|there| without_comments(&there) != without_comments(&text.to_string()))
+            {
                 self.write(&file, text.to_string(), host)?;
             }
         }
@@ -71,13 +94,25 @@ impl Source<'_> {
     }
 
     fn command(&self, given: &Map) -> Command {
-        let mut argv = vec![self.program.to_string(), "generate".into(), "systemd".into(), "--format=json".into()];
+        let mut argv = vec![
+            self.program.to_string(),
+            "generate".into(),
+            "systemd".into(),
+            "--format=json".into(),
+        ];
         for (key, value) in given.iter().filter(|(key, _)| key.as_str() != Some("path")) {
-            let Some((_, option)) = OPTIONS.iter().find(|(name, _)| key.as_str() == Some(name)) else { continue };
+            let Some((_, option)) = OPTIONS.iter().find(|(name, _)| key.as_str() == Some(name))
+            else {
+                continue;
+            };
             match value.reveal() {
                 // YAML parses `no` as a boolean.
-                Value::Bool(false) if *option == "restart-policy" => argv.push("--restart-policy=no".into()),
-                Value::List(items) => argv.extend(items.iter().map(|item| format!("--{option}={item}"))),
+                Value::Bool(false) if *option == "restart-policy" => {
+                    argv.push("--restart-policy=no".into())
+                }
+                Value::List(items) => {
+                    argv.extend(items.iter().map(|item| format!("--{option}={item}")))
+                }
                 Value::Bool(on) => argv.push(format!("--{option}={on}")),
                 other => argv.push(format!("--{option}={other}")),
             }
@@ -87,10 +122,17 @@ impl Source<'_> {
         Command::new(argv)
     }
 
-    fn write(&self, file: &std::path::Path, text: String, host: &mut Host) -> Result<(), ModuleError> {
+    fn write(
+        &self,
+        file: &std::path::Path,
+        text: String,
+        host: &mut Host,
+    ) -> Result<(), ModuleError> {
         let desired = Desired { secret: self.secret, ..Desired::default() };
         if self.made {
-            return host.edit_made(file, desired, false, "podman", |_| Ok(text.into_bytes())).map(drop);
+            return host
+                .edit_made(file, desired, false, "podman", |_| Ok(text.into_bytes()))
+                .map(drop);
         }
         let entry = Some(Entry::File(Content::of(text.into_bytes())));
         host.files().converge(file, &Desired { entry, ..desired }).map(drop)

@@ -62,11 +62,16 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if matches!(args.state, State::Acquire | State::Release) && args.session.is_none() {
-        return Err(ModuleError::failed(format!("state is {} but the following is missing: session", args.state.word())));
+        return Err(ModuleError::failed(format!(
+            "state is {} but the following is missing: session",
+            args.state.word()
+        )));
     }
     let there = match host.remembered("consul key", &args.key) {
         Some(Value::Null) => Vec::new(),
-        Some(known) => vec![serde_json::json!({"Key": args.key, "Value": STANDARD.encode(byte_text::restored(&known.to_string()))})],
+        Some(known) => vec![
+            serde_json::json!({"Key": args.key, "Value": STANDARD.encode(byte_text::restored(&known.to_string()))}),
+        ],
         None => read(args, host)?,
     };
     let outcome = Outcome::new().with("key", args.key.as_str());
@@ -74,24 +79,40 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         State::Absent => {
             if !there.is_empty() {
                 let change = Change::new(Action::Delete, "consul key", args.key.as_str());
-                let before = if args.recurse { Value::Int(there.len() as i64) } else { text(&there[0]).into() };
-                let change = change.field(if args.recurse { "keys" } else { "value" }, before, Value::Null);
+                let before = if args.recurse {
+                    Value::Int(there.len() as i64)
+                } else {
+                    text(&there[0]).into()
+                };
+                let change =
+                    change.field(if args.recurse { "keys" } else { "value" }, before, Value::Null);
                 host.make_so(change, Value::Null, |host| write(args, "DELETE", None, host))?;
             }
             Ok(outcome)
         }
-        State::Present | State::Acquire | State::Release => converge_key(args, &there, host, outcome),
+        State::Present | State::Acquire | State::Release => {
+            converge_key(args, &there, host, outcome)
+        }
     }
 }
 
-/// Writes the key's value, flags and lock where they differ from the entries `there`, and adds the return value `data`. Only reads if there
-/// is neither a value nor a lock to set.
-fn converge_key(args: &Args, there: &[Json], host: &mut Host, outcome: Outcome) -> Result<Outcome, ModuleError> {
+/// Writes the key's value, flags and lock where they differ from the entries `there`, and adds the
+/// return value `data`. Only reads if there is neither a value nor a lock to set.
+fn converge_key(
+    args: &Args,
+    there: &[Json],
+    host: &mut Host,
+    outcome: Outcome,
+) -> Result<Outcome, ModuleError> {
     let now = there.iter().find(|one| one["Key"] == *args.key);
     // Acquiring or releasing a lock keeps the current value.
     let kept = || (args.state != State::Present).then(|| now.map(text).unwrap_or_default());
     let Some(wanted) = &args.value.clone().or_else(kept) else {
-        let data = if args.recurse { Value::list(there.iter().map(told)) } else { there.first().map_or(Value::Null, told) };
+        let data = if args.recurse {
+            Value::list(there.iter().map(told))
+        } else {
+            there.first().map_or(Value::Null, told)
+        };
         return Ok(outcome.with("data", data));
     };
     let action = if now.is_some() { Action::Update } else { Action::Create };
@@ -115,7 +136,9 @@ fn converge_key(args: &Args, there: &[Json], host: &mut Host, outcome: Outcome) 
         change = change.field("session", holder, wanted_holder);
     }
     if !change.fields.is_empty() {
-        host.make_so(change, Value::str(wanted), |host| write(args, "PUT", Some((wanted, flags.as_deref())), host))?;
+        host.make_so(change, Value::str(wanted), |host| {
+            write(args, "PUT", Some((wanted, flags.as_deref())), host)
+        })?;
     }
     if !args.retrieve || host.remembered("consul key", &args.key).is_some() {
         return Ok(if args.retrieve { outcome.with_unknown("data") } else { outcome });
@@ -126,7 +149,8 @@ fn converge_key(args: &Args, there: &[Json], host: &mut Host, outcome: Outcome) 
 
 /// Returns an entry's `Value`, decoded from Base64.
 fn text(one: &Json) -> String {
-    let bytes = one["Value"].as_str().and_then(|coded| STANDARD.decode(coded).ok()).unwrap_or_default();
+    let bytes =
+        one["Value"].as_str().and_then(|coded| STANDARD.decode(coded).ok()).unwrap_or_default();
     byte_text::lossless(&bytes)
 }
 
@@ -137,7 +161,8 @@ fn told(one: &Json) -> Value {
     map.into()
 }
 
-/// Builds the HTTP request for the task's key; `more` holds query parameters, of which those with `None` are left out.
+/// Builds the HTTP request for the task's key; `more` holds query parameters, of which those with
+/// `None` are left out.
 fn request(args: &Args, method: &str, more: &[(&str, Option<&str>)]) -> Request {
     let mut query = Vec::new();
     for (name, value) in more.iter().chain(&[("dc", args.datacenter.as_deref())]) {
@@ -148,7 +173,11 @@ fn request(args: &Args, method: &str, more: &[(&str, Option<&str>)]) -> Request 
     let query = if query.is_empty() { String::new() } else { format!("?{}", query.join("&")) };
     Request {
         method: method.to_string(),
-        headers: args.token.iter().map(|token| ("X-Consul-Token".to_string(), token.clone())).collect(),
+        headers: args
+            .token
+            .iter()
+            .map(|token| ("X-Consul-Token".to_string(), token.clone()))
+            .collect(),
         validate_certs: args.validate_certs,
         ca_path: args.ca_path.clone(),
         ..Request::get(&format!("{}://{}:{}/v1/kv/{key}{query}", args.scheme, args.host, args.port))
@@ -158,11 +187,19 @@ fn request(args: &Args, method: &str, more: &[(&str, Option<&str>)]) -> Request 
 /// Builds the failure for an error response from Consul.
 fn response_failure(answer: &Response, doing: &str, key: &str) -> Failure {
     let words = String::from_utf8_lossy(&answer.body).trim().to_string();
-    let failure = Failure::new(format!("Consul cannot {doing} {key}: {} {words}", answer.status.unwrap_or(0)));
-    if answer.status == Some(403) { failure.hint("give `token`, of somebody who may") } else { failure }
+    let failure = Failure::new(format!(
+        "Consul cannot {doing} {key}: {} {words}",
+        answer.status.unwrap_or(0)
+    ));
+    if answer.status == Some(403) {
+        failure.hint("give `token`, of somebody who may")
+    } else {
+        failure
+    }
 }
 
-/// Returns the key's entry, or with `recurse` all entries with that prefix; none if it does not exist.
+/// Returns the key's entry, or with `recurse` all entries with that prefix; none if it does not
+/// exist.
 fn read(args: &Args, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
     let answer = host.question(&request(args, "GET", &[]))?;
     match answer.status {
@@ -172,8 +209,14 @@ fn read(args: &Args, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
     }
 }
 
-/// Sends a PUT or DELETE for the key; `put` holds the value and its flags. Fails if Consul rejects the check-and-set or lock.
-fn write(args: &Args, method: &str, put: Option<(&String, Option<&str>)>, host: &mut Host) -> Result<(), ModuleError> {
+/// Sends a PUT or DELETE for the key; `put` holds the value and its flags. Fails if Consul rejects
+/// the check-and-set or lock.
+fn write(
+    args: &Args,
+    method: &str,
+    put: Option<(&String, Option<&str>)>,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     let session = args.session.as_deref();
     let more = [
         ("cas", args.cas.as_deref()),
@@ -182,9 +225,15 @@ fn write(args: &Args, method: &str, put: Option<(&String, Option<&str>)>, host: 
         ("release", session.filter(|_| args.state == State::Release)),
     ];
     let body = put.map(|(value, _)| byte_text::restored(value));
-    let Some(answer) = host.tell(&Request { body, ..request(args, method, &more) })? else { return Ok(()) };
+    let Some(answer) = host.tell(&Request { body, ..request(args, method, &more) })? else {
+        return Ok(());
+    };
     match (answer.status, String::from_utf8_lossy(&answer.body).trim()) {
-        (Some(200), "false") => Err(Failure::new(format!("Consul did not write {}: somebody else changed or locked it", args.key)).into()),
+        (Some(200), "false") => Err(Failure::new(format!(
+            "Consul did not write {}: somebody else changed or locked it",
+            args.key
+        ))
+        .into()),
         (Some(200), _) => Ok(()),
         _ => Err(response_failure(&answer, "write", &args.key).into()),
     }
@@ -205,63 +254,102 @@ mod tests {
 
     #[test]
     fn reads_and_leaves_what_is_right() {
-        let server = Server::start(&[("/v1/kv/web/port", "200 OK", ONE), ("/v1/kv/web/port?dc=b", "403 Forbidden", "ACL not found")]);
+        let server = Server::start(&[
+            ("/v1/kv/web/port", "200 OK", ONE),
+            ("/v1/kv/web/port?dc=b", "403 Forbidden", "ACL not found"),
+        ]);
         let mut bench = Bench::new();
-        let (outcome, changes) = bench.law(&MODULE, json!({"key": "web/port", "value": "80", "host": "127.0.0.1", "port": port(&server)}));
+        let (outcome, changes) = bench.law(
+            &MODULE,
+            json!({"key": "web/port", "value": "80", "host": "127.0.0.1", "port": port(&server)}),
+        );
         assert_eq!(changes, []);
-        assert!(returned(&outcome, "data").contains("'Value': '80'"), "{}", returned(&outcome, "data"));
+        assert!(
+            returned(&outcome, "data").contains("'Value': '80'"),
+            "{}",
+            returned(&outcome, "data")
+        );
         let said = bench.failure(&MODULE, json!({"key": "web/port", "datacenter": "b", "host": "127.0.0.1", "port": port(&server)}));
         assert_eq!(said, "Consul cannot read web/port: 403 ACL not found");
     }
 
     #[test]
     fn writes_what_differs_and_plans_without_writing() {
-        let server = Server::start(&[("/v1/kv/web/port", "200 OK", ONE), ("/v1/kv/web/port?cas=9", "200 OK", "true\n")]);
-        let args =
-            |cas: &str| json!({"key": "web/port", "value": "81", "cas": cas, "token": "t", "host": "127.0.0.1", "port": port(&server)});
+        let server = Server::start(&[
+            ("/v1/kv/web/port", "200 OK", ONE),
+            ("/v1/kv/web/port?cas=9", "200 OK", "true\n"),
+        ]);
+        let args = |cas: &str| json!({"key": "web/port", "value": "81", "cas": cas, "token": "t", "host": "127.0.0.1", "port": port(&server)});
         let mut bench = Bench::new();
         let planned = bench.run(false, &MODULE, args("9"));
         assert!(server.seen().iter().all(|request| request.starts_with("GET ")), "a plan wrote");
         let (_, changes) = bench.apply(&MODULE, args("9"));
         assert_eq!(planned.changes, changes);
-        assert_eq!((changes[0].action, changes[0].fields[0].before.to_string().as_str()), (Action::Update, "80"));
+        assert_eq!(
+            (changes[0].action, changes[0].fields[0].before.to_string().as_str()),
+            (Action::Update, "80")
+        );
         let put = server.seen().into_iter().find(|request| request.starts_with("PUT ")).unwrap();
-        assert!(put.ends_with("\r\n\r\n81") && put.to_lowercase().contains("x-consul-token: t"), "{put}");
+        assert!(
+            put.ends_with("\r\n\r\n81") && put.to_lowercase().contains("x-consul-token: t"),
+            "{put}"
+        );
         assert!(bench.failure(&MODULE, args("3")).starts_with("Consul cannot write web/port: 404"));
-        assert!(bench.failure(&MODULE, json!({"key": "a", "state": "acquire"})).contains("missing: session"));
+        assert!(
+            bench
+                .failure(&MODULE, json!({"key": "a", "state": "acquire"}))
+                .contains("missing: session")
+        );
     }
 
     #[test]
     fn a_key_that_is_not_there_is_not_removed() {
         let server = Server::start(&[]);
         let mut bench = Bench::new();
-        let (_, changes) = bench.law(&MODULE, json!({"key": "gone", "state": "absent", "host": "127.0.0.1", "port": port(&server)}));
+        let (_, changes) = bench.law(
+            &MODULE,
+            json!({"key": "gone", "state": "absent", "host": "127.0.0.1", "port": port(&server)}),
+        );
         assert_eq!(changes, []);
     }
 
     #[test]
     fn locks_flags_and_encrypted_connections() {
-        let there = ONE.replace("\"Flags\":0", "\"Flags\":7").replace("\"Key\"", "\"Session\":\"s1\",\"Key\"");
+        let there = ONE
+            .replace("\"Flags\":0", "\"Flags\":7")
+            .replace("\"Key\"", "\"Session\":\"s1\",\"Key\"");
         let server = Server::start(&[
             ("/v1/kv/web/port", "200 OK", &there),
             ("/v1/kv/web/port?flags=7&release=s1", "200 OK", "true"),
             ("/v1/kv/web/port?flags=7&acquire=s2", "200 OK", "false"),
         ]);
         let args = |more: Json| {
-            merged(json!({"key": "web/port", "value": "80", "host": "127.0.0.1", "port": port(&server), "retrieve": false}), &more)
+            merged(
+                json!({"key": "web/port", "value": "80", "host": "127.0.0.1", "port": port(&server), "retrieve": false}),
+                &more,
+            )
         };
         let mut bench = Bench::new();
-        let (outcome, changes) = bench.law(&MODULE, args(json!({"state": "acquire", "session": "s1", "flags": "7"})));
+        let (outcome, changes) =
+            bench.law(&MODULE, args(json!({"state": "acquire", "session": "s1", "flags": "7"})));
         assert_eq!((changes.len(), returned(&outcome, "data").as_str()), (0, "(none)"));
         let release = json!({"state": "release", "session": "s1", "value": null});
         let (_, changes) = bench.apply(&MODULE, args(release));
         assert_eq!(changes[0].fields[0].name, "session");
         let put = server.seen().into_iter().find(|request| request.starts_with("PUT ")).unwrap();
-        assert!(put.contains("flags=7&release=s1") && put.ends_with("\r\n\r\n80"), "flags and value stay: {put}");
+        assert!(
+            put.contains("flags=7&release=s1") && put.ends_with("\r\n\r\n80"),
+            "flags and value stay: {put}"
+        );
         let said = bench.failure(&MODULE, args(json!({"state": "acquire", "session": "s2"})));
         assert_eq!(said, "Consul did not write web/port: somebody else changed or locked it");
-        let given = Value::from_json(&json!({"key": "a b", "scheme": "https", "ca_path": "/ca.pem"}));
-        let request = request(&Args::parse("consul_kv", given.as_map().unwrap()).unwrap(), "GET", &[]);
-        assert_eq!((request.url.as_str(), request.ca_path), ("https://localhost:8500/v1/kv/a%20b", Some("/ca.pem".into())));
+        let given =
+            Value::from_json(&json!({"key": "a b", "scheme": "https", "ca_path": "/ca.pem"}));
+        let request =
+            request(&Args::parse("consul_kv", given.as_map().unwrap()).unwrap(), "GET", &[]);
+        assert_eq!(
+            (request.url.as_str(), request.ca_path),
+            ("https://localhost:8500/v1/kv/a%20b", Some("/ca.pem".into()))
+        );
     }
 }

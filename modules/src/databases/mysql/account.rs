@@ -54,7 +54,9 @@ fn words(text: &str) -> Vec<(String, bool)> {
             out.push((word, true));
         } else {
             let mut word = String::new();
-            while let Some(&inner) = chars.peek().filter(|c| !c.is_whitespace() && !matches!(c, '\'' | '`' | '"')) {
+            while let Some(&inner) =
+                chars.peek().filter(|c| !c.is_whitespace() && !matches!(c, '\'' | '`' | '"'))
+            {
                 word.push(inner);
                 chars.next();
             }
@@ -65,26 +67,35 @@ fn words(text: &str) -> Vec<(String, bool)> {
 }
 
 impl Account {
-    /// Returns true if the account is unlocked and may manage others: it has `GRANT OPTION` and `ALL` or `CREATE USER` on `*.*`.
+    /// Returns true if the account is unlocked and may manage others: it has `GRANT OPTION` and
+    /// `ALL` or `CREATE USER` on `*.*`.
     pub(super) fn administers(&self) -> bool {
         let everywhere = self.grants.get("*.*");
         let may = |privilege: &str| everywhere.is_some_and(|all| all.contains(privilege));
         !self.locked && may("GRANT") && (may("ALL") || may("CREATE USER"))
     }
 
-    /// Returns all authentication methods, the primary one first, as pairs of plugin and stored credential.
+    /// Returns all authentication methods, the primary one first, as pairs of plugin and stored
+    /// credential.
     pub(super) fn ways(&self) -> Vec<(String, Option<String>)> {
-        self.plugin.iter().map(|plugin| (plugin.clone(), self.secret.clone())).chain(self.others.iter().cloned()).collect()
+        self.plugin
+            .iter()
+            .map(|plugin| (plugin.clone(), self.secret.clone()))
+            .chain(self.others.iter().cloned())
+            .collect()
     }
 
-    /// Sets the authentication methods from pairs of plugin and stored credential, the primary one first.
+    /// Sets the authentication methods from pairs of plugin and stored credential, the primary one
+    /// first.
     pub(super) fn set_ways(&mut self, ways: Vec<(String, Option<String>)>) {
         let mut ways = ways.into_iter();
-        (self.plugin, self.secret) = ways.next().map_or((None, None), |(plugin, secret)| (Some(plugin), secret));
+        (self.plugin, self.secret) =
+            ways.next().map_or((None, None), |(plugin, secret)| (Some(plugin), secret));
         self.others = ways.collect();
     }
 
-    /// Parses the output of `SHOW CREATE USER` and `SHOW GRANTS`. `case_sensitive` applies to column names.
+    /// Parses the output of `SHOW CREATE USER` and `SHOW GRANTS`. `case_sensitive` applies to
+    /// column names.
     pub fn parse(created: &str, grants: &[String], case_sensitive: bool) -> Account {
         let mut account = Account { expires: "default".into(), ..Account::default() };
         let words = words(created);
@@ -110,7 +121,9 @@ impl Account {
                     account.others.push((at(n + 1).0.to_string(), kept));
                 }
                 ("REQUIRE", false) => {
-                    while let word @ ("SSL" | "X509" | "SUBJECT" | "ISSUER" | "CIPHER" | "NONE" | "AND") = at(n + 1).0 {
+                    while let word @ ("SSL" | "X509" | "SUBJECT" | "ISSUER" | "CIPHER" | "NONE"
+                    | "AND") = at(n + 1).0
+                    {
                         n += 1;
                         match word {
                             "SSL" | "X509" => {
@@ -147,15 +160,19 @@ impl Account {
     }
 }
 
-/// Returns a plugin's stored credential from a word of a statement, decoding an unquoted `0x…` hex literal.
+/// Returns a plugin's stored credential from a word of a statement, decoding an unquoted `0x…` hex
+/// literal.
 fn secret((word, quoted): (&str, bool)) -> String {
     let digits = word.strip_prefix("0x").filter(|_| !quoted);
-    let byte = |at: usize| digits.and_then(|digits| u8::from_str_radix(digits.get(at..at + 2)?, 16).ok());
-    let bytes: Option<Vec<u8>> = digits.and_then(|digits| (0..digits.len()).step_by(2).map(byte).collect());
+    let byte =
+        |at: usize| digits.and_then(|digits| u8::from_str_radix(digits.get(at..at + 2)?, 16).ok());
+    let bytes: Option<Vec<u8>> =
+        digits.and_then(|digits| (0..digits.len()).step_by(2).map(byte).collect());
     bytes.and_then(|bytes| String::from_utf8(bytes).ok()).unwrap_or_else(|| word.to_string())
 }
 
-/// Adds the privileges in a line of `SHOW GRANTS` to `grants`. Ignores grants of roles and `PROXY`, which are on no database object.
+/// Adds the privileges in a line of `SHOW GRANTS` to `grants`. Ignores grants of roles and `PROXY`,
+/// which are on no database object.
 fn read_grant(line: &str, case_sensitive: bool, grants: &mut Grants) {
     let Some(rest) = line.strip_prefix("GRANT ") else { return };
     let Some((privileges, rest)) = rest.split_once(" ON ") else { return };
@@ -166,7 +183,9 @@ fn read_grant(line: &str, case_sensitive: bool, grants: &mut Grants) {
     }
     let set = grants.entry(plain_object(on)).or_default();
     set.extend(privileges_of(privileges, case_sensitive));
-    if rest.contains("WITH GRANT OPTION") || rest.rsplit_once(" WITH ").is_some_and(|(_, with)| with.starts_with("GRANT OPTION")) {
+    if rest.contains("WITH GRANT OPTION")
+        || rest.rsplit_once(" WITH ").is_some_and(|(_, with)| with.starts_with("GRANT OPTION"))
+    {
         set.insert("GRANT".into());
     }
 }
@@ -181,24 +200,37 @@ pub fn plain_object(text: &str) -> String {
     }
 }
 
-/// Merges the column lists of each privilege, as the server does: `SELECT (A)` and `SELECT (B)` become `SELECT (A, B)`.
+/// Merges the column lists of each privilege, as the server does: `SELECT (A)` and `SELECT (B)`
+/// become `SELECT (A, B)`.
 pub(super) fn merge_columns(privileges: &BTreeSet<String>) -> BTreeSet<String> {
     let mut columns: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     let mut merged = BTreeSet::new();
     for privilege in privileges {
         match privilege.split_once(" (") {
-            Some((name, list)) => columns.entry(name).or_default().extend(list.trim_end_matches(')').split(", ")),
+            Some((name, list)) => {
+                columns.entry(name).or_default().extend(list.trim_end_matches(')').split(", "))
+            }
             None => drop(merged.insert(privilege.clone())),
         }
     }
-    merged.extend(columns.into_iter().map(|(name, columns)| format!("{name} ({})", Vec::from_iter(columns).join(", "))));
+    merged.extend(
+        columns
+            .into_iter()
+            .map(|(name, columns)| format!("{name} ({})", Vec::from_iter(columns).join(", "))),
+    );
     merged
 }
 
-/// Returns true if the privileges are all that exist for the database or table `on`. The server lists those as `ALL PRIVILEGES`.
-pub(super) fn amount_to_all(on: &str, privileges: &BTreeSet<String>, client: &super::Client) -> bool {
+/// Returns true if the privileges are all that exist for the database or table `on`. The server
+/// lists those as `ALL PRIVILEGES`.
+pub(super) fn amount_to_all(
+    on: &str,
+    privileges: &BTreeSet<String>,
+    client: &super::Client,
+) -> bool {
     const OF_TABLES: &str = "SELECT,INSERT,UPDATE,DELETE,CREATE,DROP,REFERENCES,INDEX,ALTER,CREATE VIEW,SHOW VIEW,TRIGGER";
-    const OF_DATABASES: &str = "CREATE TEMPORARY TABLES,LOCK TABLES,EXECUTE,CREATE ROUTINE,ALTER ROUTINE,EVENT";
+    const OF_DATABASES: &str =
+        "CREATE TEMPORARY TABLES,LOCK TABLES,EXECUTE,CREATE ROUTINE,ALTER ROUTINE,EVENT";
     let has = |names: &str| names.split(',').all(|name| privileges.contains(name));
     let is_mariadb_since = |major, minor| client.is_mariadb() && client.is_at_least(major, minor);
     let on_tables = has(OF_TABLES) && (has("DELETE HISTORY") || !is_mariadb_since(10, 3));
@@ -206,8 +238,8 @@ pub(super) fn amount_to_all(on: &str, privileges: &BTreeSet<String>, client: &su
     on != "*.*" && on_tables && (on_database || !on.ends_with(".*"))
 }
 
-/// Parses a comma-separated list of privileges into a normalised set: upper case, columns sorted, `ALL` and `GRANT` for their long forms,
-/// no `USAGE`.
+/// Parses a comma-separated list of privileges into a normalised set: upper case, columns sorted,
+/// `ALL` and `GRANT` for their long forms, no `USAGE`.
 pub fn privileges_of(text: &str, case_sensitive: bool) -> BTreeSet<String> {
     let mut parts = Vec::new();
     let (mut depth, mut from) = (0, 0);
@@ -227,23 +259,34 @@ pub fn privileges_of(text: &str, case_sensitive: bool) -> BTreeSet<String> {
         let part = part.trim().replace('`', "");
         match part.split_once('(') {
             Some((name, columns)) => {
-                let fit = |column: &str| if case_sensitive { column.trim().to_string() } else { column.trim().to_uppercase() };
-                let mut columns: Vec<String> = columns.trim_end_matches(')').split(',').map(fit).collect();
+                let fit = |column: &str| {
+                    if case_sensitive {
+                        column.trim().to_string()
+                    } else {
+                        column.trim().to_uppercase()
+                    }
+                };
+                let mut columns: Vec<String> =
+                    columns.trim_end_matches(')').split(',').map(fit).collect();
                 columns.sort();
                 format!("{} ({})", name.trim().to_uppercase(), columns.join(", "))
             }
-            None => match part.split_whitespace().collect::<Vec<_>>().join(" ").to_uppercase().as_str() {
-                "ALL PRIVILEGES" => "ALL".to_string(),
-                "GRANT OPTION" => "GRANT".to_string(),
-                // MariaDB's synonyms. The older name is kept, because every version that has the privilege accepts it.
-                "BINLOG MONITOR" => "REPLICATION CLIENT".to_string(),
-                "REPLICATION REPLICA" => "REPLICATION SLAVE".to_string(),
-                "REPLICA MONITOR" => "SLAVE MONITOR".to_string(),
-                "REPLICATION REPLICA ADMIN" => "REPLICATION SLAVE ADMIN".to_string(),
-                "READ ONLY ADMIN" => "READ_ONLY ADMIN".to_string(),
-                "DELETE VERSIONING ROWS" => "DELETE HISTORY".to_string(),
-                other => other.to_string(),
-            },
+            None => {
+                match part.split_whitespace().collect::<Vec<_>>().join(" ").to_uppercase().as_str()
+                {
+                    "ALL PRIVILEGES" => "ALL".to_string(),
+                    "GRANT OPTION" => "GRANT".to_string(),
+                    // MariaDB's synonyms. The older name is kept, because every version that has the
+                    // privilege accepts it.
+                    "BINLOG MONITOR" => "REPLICATION CLIENT".to_string(),
+                    "REPLICATION REPLICA" => "REPLICATION SLAVE".to_string(),
+                    "REPLICA MONITOR" => "SLAVE MONITOR".to_string(),
+                    "REPLICATION REPLICA ADMIN" => "REPLICATION SLAVE ADMIN".to_string(),
+                    "READ ONLY ADMIN" => "READ_ONLY ADMIN".to_string(),
+                    "DELETE VERSIONING ROWS" => "DELETE HISTORY".to_string(),
+                    other => other.to_string(),
+                }
+            }
         }
     };
     parts.into_iter().map(one).filter(|p| !p.is_empty() && p != "USAGE").collect()
@@ -253,7 +296,11 @@ pub fn privileges_of(text: &str, case_sensitive: bool) -> BTreeSet<String> {
 pub fn asked(priv_: &Value, case_sensitive: bool) -> Result<Grants, ModuleError> {
     let mut out = Grants::new();
     let mut add = |on: &str, privileges: &str| {
-        let wrong = || Failure::new(format!("invalid privileges string: {on:?} is not of the form database.table"));
+        let wrong = || {
+            Failure::new(format!(
+                "invalid privileges string: {on:?} is not of the form database.table"
+            ))
+        };
         if !on.contains('.') {
             return Err(ModuleError::from(wrong()));
         }
@@ -266,7 +313,9 @@ pub fn asked(priv_: &Value, case_sensitive: bool) -> Result<Grants, ModuleError>
         other => {
             for part in other.to_string().trim().split('/').filter(|p| !p.trim().is_empty()) {
                 let Some((on, privileges)) = part.trim().rsplit_once(':') else {
-                    return Err(ModuleError::failed(format!("invalid privileges string: {part:?} has no colon")));
+                    return Err(ModuleError::failed(format!(
+                        "invalid privileges string: {part:?} has no colon"
+                    )));
                 };
                 add(on, privileges)?;
             }
@@ -276,8 +325,12 @@ pub fn asked(priv_: &Value, case_sensitive: bool) -> Result<Grants, ModuleError>
     Ok(out)
 }
 
-/// Calls `add` with each object and its comma-separated privileges in the dictionary form of `priv`.
-fn from_map(map: &Map, add: &mut impl FnMut(&str, &str) -> Result<(), ModuleError>) -> Result<(), ModuleError> {
+/// Calls `add` with each object and its comma-separated privileges in the dictionary form of
+/// `priv`.
+fn from_map(
+    map: &Map,
+    add: &mut impl FnMut(&str, &str) -> Result<(), ModuleError>,
+) -> Result<(), ModuleError> {
     for (on, privileges) in map {
         let privileges = match privileges.as_list() {
             Some(list) => list.iter().map(ToString::to_string).collect::<Vec<_>>().join(","),
@@ -288,10 +341,13 @@ fn from_map(map: &Map, add: &mut impl FnMut(&str, &str) -> Result<(), ModuleErro
     Ok(())
 }
 
-/// Quotes a grant's object, such as `app.*` or `PROCEDURE app.run`, for a GRANT or REVOKE statement.
+/// Quotes a grant's object, such as `app.*` or `PROCEDURE app.run`, for a GRANT or REVOKE
+/// statement.
 pub fn quoted_object(on: &str) -> String {
     let (kind, rest) = match on.split_once(' ') {
-        Some((kind, rest)) if matches!(kind.to_uppercase().as_str(), "PROCEDURE" | "FUNCTION" | "PACKAGE") => {
+        Some((kind, rest))
+            if matches!(kind.to_uppercase().as_str(), "PROCEDURE" | "FUNCTION" | "PACKAGE") =>
+        {
             (format!("{} ", kind.to_uppercase()), rest)
         }
         Some((kind, rest)) if kind.eq_ignore_ascii_case("table") => (String::new(), rest),
@@ -310,16 +366,34 @@ mod tests {
     fn accounts_of_mariadb_and_mysql() {
         let text = "CREATE USER `u`@`%` IDENTIFIED BY PASSWORD '*7B9E' REQUIRE SUBJECT '/CN=it''s' AND CIPHER 'A' WITH MAX_QUERIES_PER_HOUR 5 ACCOUNT LOCK PASSWORD EXPIRE INTERVAL 5 DAY";
         let account = Account::parse(text, &[], false);
-        assert_eq!((account.plugin.as_deref(), account.secret.as_deref()), (Some("mysql_native_password"), Some("*7B9E")));
-        assert_eq!(account.require, BTreeMap::from([("SUBJECT".into(), "/CN=it's".into()), ("CIPHER".into(), "A".into())]));
-        assert_eq!((account.limits["MAX_QUERIES_PER_HOUR"], account.locked, account.expires.as_str()), (5, true, "5"));
+        assert_eq!(
+            (account.plugin.as_deref(), account.secret.as_deref()),
+            (Some("mysql_native_password"), Some("*7B9E"))
+        );
+        assert_eq!(
+            account.require,
+            BTreeMap::from([("SUBJECT".into(), "/CN=it's".into()), ("CIPHER".into(), "A".into())])
+        );
+        assert_eq!(
+            (account.limits["MAX_QUERIES_PER_HOUR"], account.locked, account.expires.as_str()),
+            (5, true, "5")
+        );
         let text = "CREATE USER `u`@`%` IDENTIFIED WITH 'caching_sha2_password' AS '$A$005$x' REQUIRE NONE PASSWORD EXPIRE DEFAULT ACCOUNT UNLOCK PASSWORD HISTORY DEFAULT";
         let account = Account::parse(text, &[], false);
-        assert_eq!((account.plugin.as_deref(), account.secret.as_deref()), (Some("caching_sha2_password"), Some("$A$005$x")));
-        assert_eq!((account.require.len(), account.locked, account.expires.as_str()), (0, false, "default"));
+        assert_eq!(
+            (account.plugin.as_deref(), account.secret.as_deref()),
+            (Some("caching_sha2_password"), Some("$A$005$x"))
+        );
+        assert_eq!(
+            (account.require.len(), account.locked, account.expires.as_str()),
+            (0, false, "default")
+        );
         let text = "CREATE USER `root`@`localhost` IDENTIFIED VIA mysql_native_password USING 'invalid' OR unix_socket";
         let account = Account::parse(text, &[], false);
-        assert_eq!((account.plugin.as_deref(), account.others), (Some("mysql_native_password"), vec![("unix_socket".into(), None)]));
+        assert_eq!(
+            (account.plugin.as_deref(), account.others),
+            (Some("mysql_native_password"), vec![("unix_socket".into(), None)])
+        );
         let text = "CREATE USER `u`@`%` IDENTIFIED WITH 'caching_sha2_password' AS 0x24412430303524 REQUIRE NONE";
         assert_eq!(Account::parse(text, &[], false).secret.as_deref(), Some("$A$005$"));
     }
@@ -339,9 +413,16 @@ mod tests {
         ]
         .map(String::from);
         let there = Account::parse("", &lines, false).grants;
-        let asked = asked(&Value::str("*.*:USAGE/t1.*:ALL/t1.t:insert,select(a,b),GRANT/PROCEDURE t1.p:EXECUTE"), false).unwrap();
+        let asked = asked(
+            &Value::str("*.*:USAGE/t1.*:ALL/t1.t:insert,select(a,b),GRANT/PROCEDURE t1.p:EXECUTE"),
+            false,
+        )
+        .unwrap();
         assert_eq!(there, asked);
-        assert!(super::asked(&Value::str("t1:ALL"), false).is_err() && super::asked(&Value::str("t1.*"), false).is_err());
+        assert!(
+            super::asked(&Value::str("t1:ALL"), false).is_err()
+                && super::asked(&Value::str("t1.*"), false).is_err()
+        );
         assert_eq!(quoted_object("PROCEDURE t1.p"), "PROCEDURE `t1`.`p`");
         assert_eq!(quoted_object("*.*"), "*.*");
     }

@@ -73,10 +73,15 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let all = args.name.iter().any(|name| name == "all");
     if all && (args.name.len() > 1 || !matches!(args.state, State::Dump | State::Import)) {
-        return Err(ModuleError::failed("name=all may only be provided alone, and with state=dump or state=import"));
+        return Err(ModuleError::failed(
+            "name=all may only be provided alone, and with state=dump or state=import",
+        ));
     }
     if matches!(args.state, State::Dump | State::Import) && args.target.is_none() {
-        return Err(ModuleError::failed(format!("with state={} target is required", args.state.word())));
+        return Err(ModuleError::failed(format!(
+            "with state={} target is required",
+            args.state.word()
+        )));
     }
     if args.state == State::Import && args.name.len() > 1 {
         return Err(ModuleError::failed("Multiple databases are not supported with state=import"));
@@ -90,7 +95,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let there = |name: &str, host: &mut Host| match host.remembered("database", name) {
         Some(known) => Ok(!matches!(known, Value::Null)),
         None => {
-            let sql = format!("SELECT SCHEMA_NAME FROM information_schema.SCHEMATA WHERE SCHEMA_NAME={}", literal(name));
+            let sql = format!(
+                "SELECT SCHEMA_NAME FROM information_schema.SCHEMATA WHERE SCHEMA_NAME={}",
+                literal(name)
+            );
             Ok::<_, ModuleError>(client.read(&sql, host)?.first().and_then(Table::single).is_some())
         }
     };
@@ -102,13 +110,24 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 if there(name, host)? == wanted {
                     continue;
                 }
-                let sql = if wanted { create(args, name) } else { format!("DROP DATABASE {}", identifier(name)) };
-                let change = Change::new(if wanted { Action::Create } else { Action::Delete }, "database", name.as_str());
+                let sql = if wanted {
+                    create(args, name)
+                } else {
+                    format!("DROP DATABASE {}", identifier(name))
+                };
+                let change = Change::new(
+                    if wanted { Action::Create } else { Action::Delete },
+                    "database",
+                    name.as_str(),
+                );
                 let state = |on: bool| if on { Value::str("present") } else { Value::Null };
                 let change = change.field("state", state(!wanted), state(wanted));
                 host.make_so(change, state(wanted), |host| {
                     let output = client.tell(&format!("{sql};"), None, host)?;
-                    output.map(|o| o.require(&format!("error with the database {name}"))).transpose().map(|_| ())
+                    output
+                        .map(|o| o.require(&format!("error with the database {name}")))
+                        .transpose()
+                        .map(|_| ())
                 })?;
                 executed.push(sql);
             }
@@ -123,7 +142,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     }
     let names = Value::list(args.name.iter().map(Value::str));
-    Ok(Outcome::new().with("db", args.name.join(" ")).with("db_list", names).with("executed_commands", executed))
+    Ok(Outcome::new()
+        .with("db", args.name.join(" "))
+        .with("db_list", names)
+        .with("executed_commands", executed))
 }
 
 /// Returns the `CREATE DATABASE` statement, with the task's encoding and collation.
@@ -138,7 +160,8 @@ fn create(args: &Args, name: &str) -> String {
     sql
 }
 
-/// Returns the commands that compress and decompress a file with this extension, or `None` if it is not a compressed one.
+/// Returns the commands that compress and decompress a file with this extension, or `None` if it is
+/// not a compressed one.
 fn packer(target: &Path) -> Option<(&'static str, &'static str)> {
     match target.extension().and_then(|e| e.to_str()) {
         Some("gz") => Some(("gzip -c", "gzip -dc")),
@@ -161,7 +184,8 @@ fn import(
     if host.files().stat_followed(target)?.is_none() {
         return Err(match host.may_still_come(HostObject::Path(target)) {
             Some(why) => ModuleError::Unknown(format!("the file {} ({why})", target.display())),
-            None => Failure::new(format!("target {} does not exist on the host", target.display())).into(),
+            None => Failure::new(format!("target {} does not exist on the host", target.display()))
+                .into(),
         });
     }
     let name = args.name.first().map(String::as_str).unwrap_or_default();
@@ -173,9 +197,17 @@ fn import(
     if !all {
         if !there(name, host)? {
             let sql = create(args, name);
-            let change = Change::new(Action::Create, "database", name).field("state", Value::Null, "present");
+            let change = Change::new(Action::Create, "database", name).field(
+                "state",
+                Value::Null,
+                "present",
+            );
             host.make_so(change, Value::str("present"), |host| {
-                client.tell(&format!("{sql};"), None, host)?.map(|o| o.require("cannot make the database")).transpose().map(|_| ())
+                client
+                    .tell(&format!("{sql};"), None, host)?
+                    .map(|o| o.require("cannot make the database"))
+                    .transpose()
+                    .map(|_| ())
             })?;
             executed.push(sql);
         }
@@ -203,7 +235,9 @@ fn dump(
             return Err(ModuleError::failed(format!("Cannot dump database(s) {name}: not found")));
         }
     }
-    let mut program = vec![if host.has_program("mariadb-dump") { "mariadb-dump" } else { "mysqldump" }.to_string()];
+    let mut program = vec![
+        if host.has_program("mariadb-dump") { "mariadb-dump" } else { "mysqldump" }.to_string(),
+    ];
     let mut flag = |on: bool, flag: &str| program.extend(on.then(|| flag.to_string()));
     flag(args.force, "--force");
     flag(args.quick, "--quick");
@@ -214,7 +248,10 @@ fn dump(
     flag(args.master_data > 0, &format!("--master-data={}", args.master_data));
     program.extend(args.ignore_tables.iter().map(|table| format!("--ignore-table={table}")));
     if let Some(more) = &args.dump_extra_args {
-        program.extend(host::processes::command::words(more).map_err(|why| ModuleError::failed(format!("dump_extra_args: {why}")))?);
+        program.extend(
+            host::processes::command::words(more)
+                .map_err(|why| ModuleError::failed(format!("dump_extra_args: {why}")))?,
+        );
     }
     match all {
         true => program.push("--all-databases".into()),
@@ -229,8 +266,8 @@ fn dump(
     run_dump_or_import(args, "dump", &script, target, &program, client, host, executed)
 }
 
-/// Records a dump or import (`word`) and runs it: the shell `script` gets `target` as `$0` and `program`, with the login, as its arguments.
-/// An import first checks that the dump is complete.
+/// Records a dump or import (`word`) and runs it: the shell `script` gets `target` as `$0` and
+/// `program`, with the login, as its arguments. An import first checks that the dump is complete.
 #[expect(clippy::too_many_arguments, reason = "it joins what both directions have found out")]
 fn run_dump_or_import(
     args: &Args,
@@ -252,7 +289,8 @@ fn run_dump_or_import(
         host.require_whole_dump(&place, packer(target).map(|(_, unpack)| unpack))?;
     }
     let done = client.with(host, |host, file| {
-        let mut argv = vec!["sh".to_string(), "-c".into(), script.to_string(), place.display().to_string()];
+        let mut argv =
+            vec!["sh".to_string(), "-c".into(), script.to_string(), place.display().to_string()];
         argv.push(program.first().cloned().unwrap_or_default());
         argv.push(format!("--defaults-file={}", file.display()));
         argv.extend(program.iter().skip(1).cloned());
@@ -262,7 +300,10 @@ fn run_dump_or_import(
     let said = done.map(|output| output.errors()).unwrap_or_default();
     let mut errors = said.lines().filter(|line| line.starts_with("ERROR "));
     if let Some(first) = errors.next().filter(|_| args.force) {
-        host.warn(format!("the {word} went on after {} errors, the first of them: {first}", errors.count() + 1));
+        host.warn(format!(
+            "the {word} went on after {} errors, the first of them: {first}",
+            errors.count() + 1
+        ));
     }
     Ok(())
 }
@@ -277,10 +318,17 @@ mod tests {
     fn statements_and_files() {
         let args = Args::parse(
             "mysql_db",
-            Value::from_json(&json!({"name": "a", "encoding": "utf8mb4", "collation": "utf8mb4_bin"})).as_map().unwrap(),
+            Value::from_json(
+                &json!({"name": "a", "encoding": "utf8mb4", "collation": "utf8mb4_bin"}),
+            )
+            .as_map()
+            .unwrap(),
         )
         .unwrap();
-        assert_eq!(create(&args, "a`b"), "CREATE DATABASE `a``b` CHARACTER SET 'utf8mb4' COLLATE 'utf8mb4_bin'");
+        assert_eq!(
+            create(&args, "a`b"),
+            "CREATE DATABASE `a``b` CHARACTER SET 'utf8mb4' COLLATE 'utf8mb4_bin'"
+        );
         assert_eq!(packer(Path::new("/x/a.sql.gz")).unwrap().1, "gzip -dc");
         assert!(packer(Path::new("/x/a.sql")).is_none());
     }

@@ -68,8 +68,13 @@ impl Login {
     /// Fails if no client is installed or the server rejects the login. In a plan, an earlier task
     /// may still fix either.
     pub(crate) fn open(&self, host: &mut Host) -> Result<Client, ModuleError> {
-        let Some(program) = ["mariadb", "mysql"].into_iter().find(|program| host.has_program(program)) else {
-            return Err(host.missing_program("mysql", "install the client: the package `mariadb-client` or `mysql-client`"));
+        let Some(program) =
+            ["mariadb", "mysql"].into_iter().find(|program| host.has_program(program))
+        else {
+            return Err(host.missing_program(
+                "mysql",
+                "install the client: the package `mariadb-client` or `mysql-client`",
+            ));
         };
         let mut logins = vec![self.options(host, self.user.as_deref(), self.password.as_deref())];
         if self.implicit_admin {
@@ -77,13 +82,21 @@ impl Login {
         }
         let mut last = String::new();
         for options in logins {
-            let mut client = Client { program, options, first: String::new(), version: String::new(), is_awaited: false };
+            let mut client = Client {
+                program,
+                options,
+                first: String::new(),
+                version: String::new(),
+                is_awaited: false,
+            };
             let answer = match client.options.contains(GAP) {
                 true => Err(ModuleError::Unknown("the password of the login".into())),
                 false => client.ask("SELECT VERSION() AS v", None, host),
             };
             let output = match answer {
-                Err(ModuleError::Unknown(_)) if host.supposes() => Output { code: 1, ..Output::default() },
+                Err(ModuleError::Unknown(_)) if host.supposes() => {
+                    Output { code: 1, ..Output::default() }
+                }
                 output => output?,
             };
             if !output.success() && host.supposes() {
@@ -92,7 +105,8 @@ impl Login {
             }
             if output.success() {
                 client.first = self.first.clone();
-                client.version = tables(&output.text()).first().and_then(Table::single).unwrap_or_default();
+                client.version =
+                    tables(&output.text()).first().and_then(Table::single).unwrap_or_default();
                 return Ok(client);
             }
             last = output.errors().trim().to_string();
@@ -103,7 +117,8 @@ impl Login {
         Err(host.premature(Failure::new(message)))
     }
 
-    /// Returns the content of a client option file with this login, which keeps it out of the process list.
+    /// Returns the content of a client option file with this login, which keeps it out of the
+    /// process list.
     fn options(&self, host: &Host, user: Option<&str>, password: Option<&str>) -> String {
         let mut text = String::new();
         let config = host.expand_home(&self.config);
@@ -111,7 +126,8 @@ impl Login {
             text += &format!("!include {}\n", config.display());
         }
         text += "[client]\n";
-        let mut set = |name: &str, value: &str| text.push_str(&format!("{name}={}\n", option(value)));
+        let mut set =
+            |name: &str, value: &str| text.push_str(&format!("{name}={}\n", option(value)));
         if let Some(user) = user {
             set("user", user);
         }
@@ -127,7 +143,8 @@ impl Login {
             }
             None => {}
         }
-        for (name, path) in [("ssl-ca", &self.ca), ("ssl-cert", &self.cert), ("ssl-key", &self.key)] {
+        for (name, path) in [("ssl-ca", &self.ca), ("ssl-cert", &self.cert), ("ssl-key", &self.key)]
+        {
             if let Some(path) = path {
                 set(name, &path.display().to_string());
             }
@@ -141,7 +158,8 @@ impl Login {
 }
 
 fn is_file(path: &Path) -> bool {
-    rustix::fs::stat(path).is_ok_and(|stat| rustix::fs::FileType::from_raw_mode(stat.st_mode).is_file())
+    rustix::fs::stat(path)
+        .is_ok_and(|stat| rustix::fs::FileType::from_raw_mode(stat.st_mode).is_file())
 }
 
 /// Quotes and escapes a value for an option file.
@@ -151,7 +169,8 @@ fn option(value: &str) -> String {
 
 impl Client {
     fn command(&self, file: &Path, sql: &str, database: Option<&str>) -> Command {
-        let mut argv = vec![self.program.to_string(), format!("--defaults-file={}", file.display())];
+        let mut argv =
+            vec![self.program.to_string(), format!("--defaults-file={}", file.display())];
         argv.extend(["--batch", "--xml", "--default-character-set=utf8mb4"].map(String::from));
         if let Some(database) = database {
             argv.push(format!("--database={database}"));
@@ -161,43 +180,77 @@ impl Client {
     }
 
     /// Runs statements that change nothing, in plans too.
-    pub(crate) fn ask(&self, sql: &str, database: Option<&str>, host: &mut Host) -> Result<Output, ModuleError> {
+    pub(crate) fn ask(
+        &self,
+        sql: &str,
+        database: Option<&str>,
+        host: &mut Host,
+    ) -> Result<Output, ModuleError> {
         if self.is_awaited {
             return Ok(Output::default());
         }
-        host.with_private_file("client.cnf", self.options.as_bytes(), |host, file| host.query(&self.command(file, sql, database)))
+        host.with_private_file("client.cnf", self.options.as_bytes(), |host, file| {
+            host.query(&self.command(file, sql, database))
+        })
     }
 
-    /// Runs read-only statements and returns their result tables. Fails if the server reports an error.
+    /// Runs read-only statements and returns their result tables. Fails if the server reports an
+    /// error.
     pub(crate) fn read(&self, sql: &str, host: &mut Host) -> Result<Vec<Table>, ModuleError> {
         let output = self.ask(sql, None, host)?.require("the server refuses a question")?;
         Ok(tables(&output.text()))
     }
 
     /// Runs statements as part of a recorded change. Returns `None` in a plan.
-    pub(crate) fn tell(&self, sql: &str, database: Option<&str>, host: &mut Host) -> Result<Option<Output>, ModuleError> {
-        host.with_private_file("client.cnf", self.options.as_bytes(), |host, file| host.perform(&self.command(file, sql, database)))
+    pub(crate) fn tell(
+        &self,
+        sql: &str,
+        database: Option<&str>,
+        host: &mut Host,
+    ) -> Result<Option<Output>, ModuleError> {
+        host.with_private_file("client.cnf", self.options.as_bytes(), |host, file| {
+            host.perform(&self.command(file, sql, database))
+        })
     }
 
-    /// Calls `work` with the path of a private option file that holds this login, for other client programs such as `mysqldump`.
-    pub(crate) fn with<T>(&self, host: &mut Host, work: impl FnOnce(&mut Host, &Path) -> Result<T, ModuleError>) -> Result<T, ModuleError> {
+    /// Calls `work` with the path of a private option file that holds this login, for other client
+    /// programs such as `mysqldump`.
+    pub(crate) fn with<T>(
+        &self,
+        host: &mut Host,
+        work: impl FnOnce(&mut Host, &Path) -> Result<T, ModuleError>,
+    ) -> Result<T, ModuleError> {
         host.with_private_file("client.cnf", self.options.as_bytes(), work)
     }
 
     /// Returns true if the server is at least this version.
     pub(crate) fn is_at_least(&self, major: u32, minor: u32) -> bool {
-        let mut numbers = self.version.split(|c: char| !c.is_ascii_digit()).map(|number| number.parse::<u32>().unwrap_or(0));
+        let mut numbers = self
+            .version
+            .split(|c: char| !c.is_ascii_digit())
+            .map(|number| number.parse::<u32>().unwrap_or(0));
         (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0)) >= (major, minor)
     }
 
-    /// Returns a client that logs in with this user and password if the current login has stopped working, otherwise a copy of this one.
-    pub(crate) fn renewed(&self, user: &str, password: Option<&str>, host: &mut Host) -> Result<Client, ModuleError> {
+    /// Returns a client that logs in with this user and password if the current login has stopped
+    /// working, otherwise a copy of this one.
+    pub(crate) fn renewed(
+        &self,
+        user: &str,
+        password: Option<&str>,
+        host: &mut Host,
+    ) -> Result<Client, ModuleError> {
         let Some(password) = password.filter(|_| host.is_live()) else { return Ok(self.clone()) };
         if self.ask("SELECT 1", None, host)?.success() {
             return Ok(self.clone());
         }
         // If an option appears twice, the last value wins.
-        let options = format!("{}[client]\nuser={}\npassword={}\n", self.options, option(user), option(password));
+        let options = format!(
+            "{}[client]\nuser={}\npassword={}\n",
+            self.options,
+            option(user),
+            option(password)
+        );
         Ok(Client { options, ..self.clone() })
     }
 
@@ -206,7 +259,8 @@ impl Client {
     }
 }
 
-/// Quotes text as an SQL string literal. Assumes backslash escapes, which the session's `sql_mode` enables.
+/// Quotes text as an SQL string literal. Assumes backslash escapes, which the session's `sql_mode`
+/// enables.
 pub(crate) fn literal(text: &str) -> String {
     let mut out = String::from("'");
     for c in text.chars() {

@@ -39,16 +39,20 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.positional_args.is_some() && args.named_args.is_some() {
-        return Err(ModuleError::failed("parameters are mutually exclusive: positional_args|named_args"));
+        return Err(ModuleError::failed(
+            "parameters are mutually exclusive: positional_args|named_args",
+        ));
     }
     let given: Vec<String> = match args.query.reveal() {
         Value::List(list) => list.iter().map(ToString::to_string).collect(),
         other => vec![other.to_string()],
     };
-    let queries = given.iter().map(|query| with_arguments(query, args)).collect::<Result<Vec<_>, _>>()?;
+    let queries =
+        given.iter().map(|query| with_arguments(query, args)).collect::<Result<Vec<_>, _>>()?;
     let mut first = String::new();
     for (name, value) in args.session_vars.iter().flatten() {
-        first += &format!("SET SESSION {}={};\n", super::identifier(&name.to_string()), quoted(value));
+        first +=
+            &format!("SET SESSION {}={};\n", super::identifier(&name.to_string()), quoted(value));
     }
     let client = args.login(first, false).open(host)?;
     let mut reads = queries.iter().all(|query| is_read_only(query));
@@ -68,16 +72,30 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let outcome = Outcome::new().with("executed_queries", queries.clone());
     let Some(output) = output else {
         host.unpredicted(change());
-        return Ok(outcome.with_unknown("query_result").with_unknown("rowcount").with_unknown("execution_time_ms"));
+        return Ok(outcome
+            .with_unknown("query_result")
+            .with_unknown("rowcount")
+            .with_unknown("execution_time_ms"));
     };
     if !output.success() {
-        let message =
-            format!("Cannot execute SQL '{}' args [{}]: {}", queries.join("; "), redacted_arguments(args), output.errors().trim());
+        let message = format!(
+            "Cannot execute SQL '{}' args [{}]: {}",
+            queries.join("; "),
+            redacted_arguments(args),
+            output.errors().trim()
+        );
         // In a plan, an earlier task may still create what the query reads.
-        return Err(if reads { host.premature(Failure::new(message)) } else { Failure::new(message).into() });
+        return Err(if reads {
+            host.premature(Failure::new(message))
+        } else {
+            Failure::new(message).into()
+        });
     }
     let answers = answers(&tables(&output.text()));
-    let changed = queries.iter().zip(&answers).any(|(query, (_, rows))| !is_read_only(query) && (is_ddl(query) || *rows > 0));
+    let changed = queries
+        .iter()
+        .zip(&answers)
+        .any(|(query, (_, rows))| !is_read_only(query) && (is_ddl(query) || *rows > 0));
     if changed {
         host.unpredicted(change());
     }
@@ -89,21 +107,27 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .with("execution_time_ms", Value::list(answers.iter().map(|_| time.into()))))
 }
 
-/// Joins the queries into one script, each followed by a query for its row count. `reads` puts them in a read-only transaction.
+/// Joins the queries into one script, each followed by a query for its row count. `reads` puts them
+/// in a read-only transaction.
 fn script(args: &Args, queries: &[String], reads: bool) -> String {
     let (begin, end) = match (reads, args.single_transaction) {
         (true, _) => ("START TRANSACTION READ ONLY;\n", ""),
         (false, true) => ("START TRANSACTION;\n", "COMMIT;\n"),
         (false, false) => ("", ""),
     };
-    let body: String = queries.iter().map(|query| format!("{};\n{ROW_COUNT_QUERY};\n", query.trim().trim_end_matches(';'))).collect();
+    let body: String = queries
+        .iter()
+        .map(|query| format!("{};\n{ROW_COUNT_QUERY};\n", query.trim().trim_end_matches(';')))
+        .collect();
     format!("{begin}{body}{end}")
 }
 
 /// Lists the query's arguments for an error message, without their values.
 fn redacted_arguments(args: &Args) -> String {
     let list = args.positional_args.iter().flatten().map(|_| "…".to_string());
-    list.chain(args.named_args.iter().flatten().map(|(name, _)| name.to_string())).collect::<Vec<_>>().join(", ")
+    list.chain(args.named_args.iter().flatten().map(|(name, _)| name.to_string()))
+        .collect::<Vec<_>>()
+        .join(", ")
 }
 
 type Rows = Vec<Vec<(String, Option<String>)>>;
@@ -139,7 +163,8 @@ fn typed(text: &str) -> Value {
 
 /// Returns true if the statement cannot change anything.
 fn is_read_only(query: &str) -> bool {
-    let (upper, words) = (query.trim_start_matches(['(', ' ', '\n', '\t']).to_uppercase(), spaced_words(query));
+    let (upper, words) =
+        (query.trim_start_matches(['(', ' ', '\n', '\t']).to_uppercase(), spaced_words(query));
     let word = upper.split(|c: char| !c.is_ascii_alphabetic()).next().unwrap_or_default();
     let one = !query.trim().trim_end_matches(';').contains(';');
     one && matches!(word, "SELECT" | "SHOW" | "DESCRIBE" | "DESC" | "EXPLAIN" | "TABLE" | "VALUES")
@@ -149,7 +174,12 @@ fn is_read_only(query: &str) -> bool {
 
 /// Returns true if the statement begins with CREATE, DROP, ALTER, RENAME or TRUNCATE.
 fn is_ddl(query: &str) -> bool {
-    let word = query.trim_start().split(|c: char| !c.is_ascii_alphabetic()).next().unwrap_or_default().to_uppercase();
+    let word = query
+        .trim_start()
+        .split(|c: char| !c.is_ascii_alphabetic())
+        .next()
+        .unwrap_or_default()
+        .to_uppercase();
     matches!(word.as_str(), "CREATE" | "DROP" | "ALTER" | "RENAME" | "TRUNCATE")
 }
 
@@ -169,10 +199,18 @@ fn with_arguments(query: &str, args: &Args) -> Result<String, ModuleError> {
             out.push('%');
             rest = tail;
         } else if let Some(tail) = after.strip_prefix('s') {
-            out += &quoted(values.next().ok_or_else(|| wrong("not enough arguments for format string"))?);
+            out += &quoted(
+                values.next().ok_or_else(|| wrong("not enough arguments for format string"))?,
+            );
             rest = tail;
-        } else if let Some((name, tail)) = after.strip_prefix('(').and_then(|inner| inner.split_once(")s")) {
-            let value = args.named_args.as_ref().and_then(|map| map.get(name)).ok_or_else(|| wrong(&format!("no argument {name}")))?;
+        } else if let Some((name, tail)) =
+            after.strip_prefix('(').and_then(|inner| inner.split_once(")s"))
+        {
+            let value = args
+                .named_args
+                .as_ref()
+                .and_then(|map| map.get(name))
+                .ok_or_else(|| wrong(&format!("no argument {name}")))?;
             out += &quoted(value);
             rest = tail;
         } else {
@@ -188,7 +226,9 @@ fn quoted(value: &Value) -> String {
         Value::Null => "NULL".into(),
         Value::Bool(truth) => if *truth { "1" } else { "0" }.to_string(),
         Value::Int(_) | Value::Float(_) => value.reveal().to_string(),
-        Value::List(items) => format!("({})", items.iter().map(quoted).collect::<Vec<_>>().join(",")),
+        Value::List(items) => {
+            format!("({})", items.iter().map(quoted).collect::<Vec<_>>().join(","))
+        }
         other => literal(&other.to_string()),
     }
 }
@@ -202,12 +242,14 @@ mod tests {
     #[test]
     fn values_in_statements() {
         let of = |json: serde_json::Value| {
-            let args = Args::parse("mysql_query", Value::from_json(&json).as_map().unwrap()).unwrap();
+            let args =
+                Args::parse("mysql_query", Value::from_json(&json).as_map().unwrap()).unwrap();
             with_arguments(&args.query.to_string(), &args).map_err(|_| ())
         };
         assert_eq!(of(json!({"query": "a % b"})).unwrap(), "a % b");
         assert_eq!(
-            of(json!({"query": "x=%s and y in %s 5%%", "positional_args": ["it's", [1, 2]]})).unwrap(),
+            of(json!({"query": "x=%s and y in %s 5%%", "positional_args": ["it's", [1, 2]]}))
+                .unwrap(),
             "x='it''s' and y in (1,2) 5%"
         );
         assert_eq!(of(json!({"query": "x=%(a)s", "named_args": {"a": null}})).unwrap(), "x=NULL");
@@ -233,6 +275,9 @@ mod tests {
             assert_eq!(is_read_only(query), asks, "{query}");
         }
         assert!(is_ddl("create table x (a int)") && !is_ddl("insert into x values (1)"));
-        assert_eq!((typed("12"), typed("012"), typed("x")), (Value::Int(12), Value::str("012"), Value::str("x")));
+        assert_eq!(
+            (typed("12"), typed("012"), typed("x")),
+            (Value::Int(12), Value::str("012"), Value::str("x"))
+        );
     }
 }

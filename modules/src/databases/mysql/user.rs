@@ -85,13 +85,21 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.append_privs && args.subtract_privs {
-        return Err(ModuleError::failed("parameters are mutually exclusive: append_privs|subtract_privs"));
+        return Err(ModuleError::failed(
+            "parameters are mutually exclusive: append_privs|subtract_privs",
+        ));
     }
     if args.salt.is_some() {
-        return Err(ModuleError::failed("the argument `salt` is not supported: give `plugin_hash_string`, which compares as well"));
+        return Err(ModuleError::failed(
+            "the argument `salt` is not supported: give `plugin_hash_string`, which compares as well",
+        ));
     }
-    if args.password_expire == Some(Expire::Interval) && args.password_expire_interval.is_none_or(|days| days < 1) {
-        return Err(ModuleError::failed("password_expire value interval requires password_expire_interval, a positive integer"));
+    if args.password_expire == Some(Expire::Interval)
+        && args.password_expire_interval.is_none_or(|days| days < 1)
+    {
+        return Err(ModuleError::failed(
+            "password_expire value interval requires password_expire_interval, a positive integer",
+        ));
     }
     if args.host_all && args.state == State::Present && args.host != "localhost" {
         return Err(ModuleError::failed("host_all and host cannot be given together"));
@@ -121,8 +129,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         (State::Present, Some(change)) if change.action == Action::Create => "added",
         (State::Present, _) => "modified",
     };
-    let password = host.changes().iter().flat_map(|change| &change.fields).any(|field| field.name == "password");
-    Ok(Outcome::new().with("user", args.name.as_str()).with("msg", format!("User {word}")).with("password_changed", password))
+    let password = host
+        .changes()
+        .iter()
+        .flat_map(|change| &change.fields)
+        .any(|field| field.name == "password");
+    Ok(Outcome::new()
+        .with("user", args.name.as_str())
+        .with("msg", format!("User {word}"))
+        .with("password_changed", password))
 }
 
 /// Returns the host parts of the accounts to manage: the task's `host`, or with `host_all` all that
@@ -132,7 +147,8 @@ fn hosts(args: &Args, client: &Client, host: &mut Host) -> Result<Vec<String>, M
         return Ok(vec![args.host.to_lowercase()]);
     }
     let sql = format!("SELECT Host FROM mysql.user WHERE User={}", literal(&args.name));
-    let found: Vec<String> = client.read(&sql, host)?.iter().flat_map(super::Table::column).collect();
+    let found: Vec<String> =
+        client.read(&sql, host)?.iter().flat_map(super::Table::column).collect();
     if found.is_empty() && args.state == State::Present {
         return Err(Failure::new("host_all parameter cannot be used when adding a user").into());
     }
@@ -145,8 +161,17 @@ fn who(user: &str, from: &str) -> String {
 }
 
 /// Reads the user's account for the host `from`; `None` if there is none.
-fn read_account(args: &Args, from: &str, client: &Client, host: &mut Host) -> Result<Option<Account>, ModuleError> {
-    let sql = format!("SELECT COUNT(*) FROM mysql.user WHERE User={} AND Host={}", literal(&args.name), literal(from));
+fn read_account(
+    args: &Args,
+    from: &str,
+    client: &Client,
+    host: &mut Host,
+) -> Result<Option<Account>, ModuleError> {
+    let sql = format!(
+        "SELECT COUNT(*) FROM mysql.user WHERE User={} AND Host={}",
+        literal(&args.name),
+        literal(from)
+    );
     if client.read(&sql, host)?.first().and_then(super::Table::single).as_deref() == Some("0") {
         return Ok(None);
     }
@@ -158,7 +183,11 @@ fn read_account(args: &Args, from: &str, client: &Client, host: &mut Host) -> Re
 /// hashes in hex on request, which is needed because they hold binary data; older versions skip
 /// that line.
 fn show(who: &str, client: &Client) -> String {
-    let hex = if client.is_mariadb() { "" } else { "/*!80017 SET SESSION print_identified_with_as_hex=1 */;\n" };
+    let hex = if client.is_mariadb() {
+        ""
+    } else {
+        "/*!80017 SET SESSION print_identified_with_as_hex=1 */;\n"
+    };
     format!("{hex}SHOW CREATE USER {who};\nSHOW GRANTS FOR {who};")
 }
 
@@ -169,8 +198,14 @@ fn parse_account(args: &Args, tables: &[super::Table]) -> Account {
     Account::parse(&created, &grants, args.column_case_sensitive == Some(true))
 }
 
-/// Creates, alters or drops the user's account for the host `from`. Updates `client` if that changes its own password.
-fn converge_account(args: &Args, from: &str, client: &mut Client, host: &mut Host) -> Result<(), ModuleError> {
+/// Creates, alters or drops the user's account for the host `from`. Updates `client` if that
+/// changes its own password.
+fn converge_account(
+    args: &Args,
+    from: &str,
+    client: &mut Client,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     let name = format!("{}@{from}", args.name);
     let there = match host.remembered("database user", &name) {
         Some(known) => serde_json::from_value(known.to_json()).ok(),
@@ -180,14 +215,20 @@ fn converge_account(args: &Args, from: &str, client: &mut Client, host: &mut Hos
     if args.state == State::Absent {
         if let Some(there) = &there {
             require_administrator(args, from, there, None, client, host)?;
-            let change = Change::new(Action::Delete, "database user", name.as_str()).field("state", "present", Value::Null);
+            let change = Change::new(Action::Delete, "database user", name.as_str()).field(
+                "state",
+                "present",
+                Value::Null,
+            );
             let sql = format!("DROP USER {who};");
             host.make_so(change, Value::Null, |host| tell(client, &sql, host))?;
         }
         return Ok(());
     }
     let elsewhere = match there {
-        None if args.update_password == UpdatePassword::OnNewUsername => args_with_shared_credentials(args, client, host)?,
+        None if args.update_password == UpdatePassword::OnNewUsername => {
+            args_with_shared_credentials(args, client, host)?
+        }
         _ => None,
     };
     let args = elsewhere.as_ref().unwrap_or(args);
@@ -198,25 +239,36 @@ fn converge_account(args: &Args, from: &str, client: &mut Client, host: &mut Hos
     if let Some(there) = &there {
         require_administrator(args, from, there, Some(&steps.account), client, host)?;
     }
-    let mut change = Change::new(if there.is_some() { Action::Update } else { Action::Create }, "database user", name.as_str());
+    let mut change = Change::new(
+        if there.is_some() { Action::Update } else { Action::Create },
+        "database user",
+        name.as_str(),
+    );
     for (field, before, after) in steps.fields {
         change = change.field(field, before, after);
     }
-    let becomes = serde_json::to_value(&steps.account).map(|json| Value::from_json(&json)).unwrap_or_default();
+    let becomes = serde_json::to_value(&steps.account)
+        .map(|json| Value::from_json(&json))
+        .unwrap_or_default();
     host.make_so(change, becomes, |host| {
         // Read the account back in the same session, because the change may affect the task's own
         // login.
-        let after = match client.tell(&format!("{}{}", steps.sql, show(&who, client)), None, host)? {
-            Some(output) => Some(parse_account(args, &super::tables(&output.require("the server refuses it")?.text()))),
-            None => None,
-        };
+        let after =
+            match client.tell(&format!("{}{}", steps.sql, show(&who, client)), None, host)? {
+                Some(output) => Some(parse_account(
+                    args,
+                    &super::tables(&output.require("the server refuses it")?.text()),
+                )),
+                None => None,
+            };
         *client = client.renewed(&args.name, args.password.as_deref(), host)?;
         let left = super::steps::steps(args, &who, after.as_ref(), client, host)?.fields;
         // Skip the password, whose stored form only the plugin can verify.
         match left.iter().find(|(field, ..)| *field != "password" && *field != "attributes") {
-            Some((field, is, wanted)) => {
-                Err(Failure::new(format!("the account {name} did not converge: its {field} is {is}, not {wanted}")).into())
-            }
+            Some((field, is, wanted)) => Err(Failure::new(format!(
+                "the account {name} did not converge: its {field} is {is}, not {wanted}"
+            ))
+            .into()),
             None => Ok(()),
         }
     })
@@ -241,11 +293,17 @@ fn require_administrator(
         literal(&args.name),
         literal(from)
     );
-    let mut ask = |sql: &str| Ok::<_, ModuleError>(client.read(sql, host)?.first().and_then(super::Table::single).unwrap_or_default());
+    let mut ask = |sql: &str| {
+        Ok::<_, ModuleError>(
+            client.read(sql, host)?.first().and_then(super::Table::single).unwrap_or_default(),
+        )
+    };
     let (others, own) = (ask(&others)?, ask("SELECT CURRENT_USER()")?);
     let name = format!("{}@{from}", args.name);
     if others == "0" {
-        let failure = Failure::new(format!("{name} is the last account that may manage others: nobody could do so any more"));
+        let failure = Failure::new(format!(
+            "{name} is the last account that may manage others: nobody could do so any more"
+        ));
         return Err(host.premature(failure.hint("make another administrator first")));
     }
     if own == name {
@@ -256,21 +314,38 @@ fn require_administrator(
 
 /// Runs SQL that changes something, and fails if the server rejects it.
 fn tell(client: &Client, sql: &str, host: &mut Host) -> Result<(), ModuleError> {
-    client.tell(sql, None, host)?.map(|o| o.require("the server refuses it")).transpose().map(|_| ())
+    client
+        .tell(sql, None, host)?
+        .map(|o| o.require("the server refuses it"))
+        .transpose()
+        .map(|_| ())
 }
 
-/// Returns the task's arguments with the plugin and hash that the user's accounts on other hosts share, for `on_new_username`; `None` if
-/// there are none or they differ.
-fn args_with_shared_credentials(args: &Args, client: &Client, host: &mut Host) -> Result<Option<Args>, ModuleError> {
+/// Returns the task's arguments with the plugin and hash that the user's accounts on other hosts
+/// share, for `on_new_username`; `None` if there are none or they differ.
+fn args_with_shared_credentials(
+    args: &Args,
+    client: &Client,
+    host: &mut Host,
+) -> Result<Option<Args>, ModuleError> {
     let sql = format!("SELECT Host FROM mysql.user WHERE User={}", literal(&args.name));
-    let hosts: Vec<String> = client.read(&sql, host)?.iter().flat_map(super::Table::column).collect();
+    let hosts: Vec<String> =
+        client.read(&sql, host)?.iter().flat_map(super::Table::column).collect();
     let mut logins = Vec::new();
     for from in &hosts {
         logins.extend(
-            read_account(args, from, client, host)?.map(|account| (account.plugin, account.secret.filter(|secret| !secret.is_empty()))),
+            read_account(args, from, client, host)?.map(|account| {
+                (account.plugin, account.secret.filter(|secret| !secret.is_empty()))
+            }),
         );
     }
     logins.dedup();
     let [(plugin, secret)] = &logins[..] else { return Ok(None) };
-    Ok(Some(Args { password: None, plugin: plugin.clone(), plugin_hash_string: secret.clone(), plugin_auth_string: None, ..args.clone() }))
+    Ok(Some(Args {
+        password: None,
+        plugin: plugin.clone(),
+        plugin_hash_string: secret.clone(),
+        plugin_auth_string: None,
+        ..args.clone()
+    }))
 }

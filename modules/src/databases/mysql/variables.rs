@@ -36,13 +36,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let client = args.login(PLAIN_MODE.to_string(), false).open(host)?;
     let read = |host: &mut Host| {
         let (sql, column) = match args.mode {
-            Mode::PersistOnly => {
-                (format!("SELECT VARIABLE_VALUE FROM performance_schema.persisted_variables WHERE VARIABLE_NAME={}", literal(name)), 0)
-            }
+            Mode::PersistOnly => (
+                format!(
+                    "SELECT VARIABLE_VALUE FROM performance_schema.persisted_variables WHERE VARIABLE_NAME={}",
+                    literal(name)
+                ),
+                0,
+            ),
             _ => (format!("SHOW GLOBAL VARIABLES WHERE Variable_name={}", literal(name)), 1),
         };
         let tables = client.read(&sql, host)?;
-        Ok::<_, ModuleError>(tables.first().and_then(|t: &Table| t.rows.first()?.get(column)?.1.clone()))
+        Ok::<_, ModuleError>(
+            tables.first().and_then(|t: &Table| t.rows.first()?.get(column)?.1.clone()),
+        )
     };
     let now = match host.remembered("database variable", name) {
         Some(known) => Some(known.to_string()),
@@ -65,13 +71,24 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let plain = wanted.parse::<i64>().is_ok() || wanted.parse::<f64>().is_ok();
     let name_of = name.split('.').map(identifier).collect::<Vec<_>>().join(".");
-    let sql = format!("SET {scope} {name_of} = {}", if plain { wanted.clone() } else { literal(wanted) });
-    let change = Change::new(Action::Update, "database variable", name.as_str()).field("value", now.clone(), wanted.as_str());
+    let sql =
+        format!("SET {scope} {name_of} = {}", if plain { wanted.clone() } else { literal(wanted) });
+    let change = Change::new(Action::Update, "database variable", name.as_str()).field(
+        "value",
+        now.clone(),
+        wanted.as_str(),
+    );
     host.make_so(change, Value::str(wanted), |host| {
-        client.tell(&format!("{sql};"), None, host)?.map(|o| o.require("the server refuses it")).transpose().map(|_| ())
+        client
+            .tell(&format!("{sql};"), None, host)?
+            .map(|o| o.require("the server refuses it"))
+            .transpose()
+            .map(|_| ())
     })?;
     let before = now.unwrap_or_else(|| "None".into());
-    Ok(outcome.with("msg", format!("Variable change succeeded prev_value={before}")).with("queries", vec![sql]))
+    Ok(outcome
+        .with("msg", format!("Variable change succeeded prev_value={before}"))
+        .with("queries", vec![sql]))
 }
 
 /// Returns true if two values of a variable are equivalent.
@@ -91,7 +108,12 @@ mod tests {
 
     #[test]
     fn values_that_mean_the_same() {
-        assert!(is_equivalent("ON", "1") && is_equivalent("OFF", "off") && is_equivalent("10.0", "10") && is_equivalent("utf8", "utf8"));
+        assert!(
+            is_equivalent("ON", "1")
+                && is_equivalent("OFF", "off")
+                && is_equivalent("10.0", "10")
+                && is_equivalent("utf8", "utf8")
+        );
         assert!(!is_equivalent("ON", "0") && !is_equivalent("a", "b") && !is_equivalent("2", "3"));
     }
 }

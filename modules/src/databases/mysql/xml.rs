@@ -32,7 +32,10 @@ pub(crate) fn tables(text: &str) -> Vec<Table> {
         let (tag, after) = (&rest[start + 1..end], &rest[end + 1..]);
         rest = after;
         if tag.starts_with("resultset") {
-            out.push(Table { statement: attribute(tag, "statement").unwrap_or_default(), rows: Vec::new() });
+            out.push(Table {
+                statement: attribute(tag, "statement").unwrap_or_default(),
+                rows: Vec::new(),
+            });
         } else if tag == "/row" {
             if let Some(table) = out.last_mut() {
                 table.rows.push(open.drain(..).collect());
@@ -60,7 +63,11 @@ fn attribute(tag: &str, name: &str) -> Option<String> {
 
 /// Decodes the XML entities that the client writes.
 fn unescape_xml(text: &str) -> String {
-    text.replace("&lt;", "<").replace("&gt;", ">").replace("&quot;", "\"").replace("&#x0;", "\0").replace("&amp;", "&")
+    text.replace("&lt;", "<")
+        .replace("&gt;", ">")
+        .replace("&quot;", "\"")
+        .replace("&#x0;", "\0")
+        .replace("&amp;", "&")
 }
 
 #[cfg(test)]
@@ -72,7 +79,8 @@ mod tests {
         let text = "<?xml version=\"1.0\"?>\n\n<resultset statement=\"select 1 as a, &apos;\" xmlns:xsi=\"x\">\n  <row>\n\t<field name=\"a\">1</field>\n\t<field name=\"b\">x&lt;y &amp;lt;</field>\n\t<field name=\"c\" xsi:nil=\"true\" />\n\t<field name=\"d\"></field>\n  </row>\n</resultset>\n<?xml version=\"1.0\"?>\n<resultset statement=\"show x\" xmlns:xsi=\"x\"></resultset>\n";
         let found = tables(text);
         assert_eq!(found.len(), 2);
-        let row: Vec<(&str, Option<&str>)> = found[0].rows[0].iter().map(|(k, v)| (k.as_str(), v.as_deref())).collect();
+        let row: Vec<(&str, Option<&str>)> =
+            found[0].rows[0].iter().map(|(k, v)| (k.as_str(), v.as_deref())).collect();
         assert_eq!(row, [("a", Some("1")), ("b", Some("x<y &lt;")), ("c", None), ("d", Some(""))]);
         assert_eq!((found[1].statement.as_str(), found[1].rows.len()), ("show x", 0));
     }

@@ -57,19 +57,28 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let name = identifier(&args.name);
     let outcome = Outcome::new().with("ext", args.name.as_str()).with("db", args.login_db.as_str());
     let cascade = if args.cascade { " CASCADE" } else { "" };
-    let previous = there.as_ref().and_then(|t| t["version"].as_str()).unwrap_or_default().to_string();
+    let previous =
+        there.as_ref().and_then(|t| t["version"].as_str()).unwrap_or_default().to_string();
     let mut sql = Vec::new();
     if args.state == State::Absent {
         if there.is_some() {
             sql.push(format!("DROP EXTENSION {name}{cascade}"));
-            let change = Change::new(Action::Delete, "database extension", key.as_str()).field("version", previous.as_str(), Value::Null);
+            let change = Change::new(Action::Delete, "database extension", key.as_str()).field(
+                "version",
+                previous.as_str(),
+                Value::Null,
+            );
             host.make_so(change, Value::Null, |host| client.tell(&sql, host))?;
         }
         return Ok(outcome.with("prev_version", previous).with("version", "").with("queries", sql));
     }
-    let known = format!("SELECT default_version AS version FROM pg_catalog.pg_available_extensions WHERE name = {}", literal(&args.name));
+    let known = format!(
+        "SELECT default_version AS version FROM pg_catalog.pg_available_extensions WHERE name = {}",
+        literal(&args.name)
+    );
     let Some(available) = client.row(&known, host)? else {
-        let failure = Failure::new(format!("Extension {} is not available", args.name)).hint("install the package that brings it");
+        let failure = Failure::new(format!("Extension {} is not available", args.name))
+            .hint("install the package that brings it");
         return Err(host.premature(failure));
     };
     let newest = available["version"].as_str().unwrap_or_default().to_string();
@@ -77,10 +86,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some("latest") => Some(newest.clone()),
         other => other.map(str::to_string),
     };
-    let mut becomes = there.clone().unwrap_or_else(|| json!({"version": newest, "schema": args.schema}));
-    let mut change = Change::new(if there.is_some() { Action::Update } else { Action::Create }, "database extension", key.as_str());
+    let mut becomes =
+        there.clone().unwrap_or_else(|| json!({"version": newest, "schema": args.schema}));
+    let mut change = Change::new(
+        if there.is_some() { Action::Update } else { Action::Create },
+        "database extension",
+        key.as_str(),
+    );
     if there.is_none() {
-        let schema = args.schema.as_ref().map_or(String::new(), |s| format!(" WITH SCHEMA {}", identifier(s)));
+        let schema = args
+            .schema
+            .as_ref()
+            .map_or(String::new(), |s| format!(" WITH SCHEMA {}", identifier(s)));
         let version = wanted.as_ref().map_or(String::new(), |v| format!(" VERSION {}", literal(v)));
         sql.push(format!("CREATE EXTENSION {name}{schema}{version}{cascade}"));
         becomes["version"] = json!(wanted.clone().unwrap_or(newest));
@@ -88,10 +105,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     } else {
         if let Some(version) = wanted.filter(|v| becomes["version"] != json!(v)) {
             sql.push(format!("ALTER EXTENSION {name} UPDATE TO {}", literal(&version)));
-            change = change.field("version", Value::from_json(&becomes["version"]), version.as_str());
+            change =
+                change.field("version", Value::from_json(&becomes["version"]), version.as_str());
             becomes["version"] = json!(version);
         }
-        if let Some(schema) = args.schema.as_ref().filter(|s| becomes["moves"] == true && becomes["schema"] != json!(s)) {
+        if let Some(schema) = args
+            .schema
+            .as_ref()
+            .filter(|s| becomes["moves"] == true && becomes["schema"] != json!(s))
+        {
             sql.push(format!("ALTER EXTENSION {name} SET SCHEMA {}", identifier(schema)));
             change = change.field("schema", Value::from_json(&becomes["schema"]), schema.as_str());
             becomes["schema"] = json!(schema);
@@ -107,5 +129,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !sql.is_empty() {
         host.make_so(change, Value::from_json(&becomes), |host| client.tell(&sql, host))?;
     }
-    Ok(outcome.with("prev_version", previous).with("version", Value::from_json(&becomes["version"])).with("queries", sql))
+    Ok(outcome
+        .with("prev_version", previous)
+        .with("version", Value::from_json(&becomes["version"]))
+        .with("queries", sql))
 }

@@ -37,8 +37,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let all: Vec<&str> = args.groups.iter().chain(&args.target_roles).map(String::as_str).collect();
     args.refuse_suspicious(&all)?;
     let client = args.login().open(&args.login_db, host)?;
-    let listed = |names: &[String]| names.iter().map(|name| literal(name)).collect::<Vec<_>>().join(", ");
-    let text = |row: &serde_json::Value, name: &str| row[name].as_str().unwrap_or_default().to_string();
+    let listed =
+        |names: &[String]| names.iter().map(|name| literal(name)).collect::<Vec<_>>().join(", ");
+    let text =
+        |row: &serde_json::Value, name: &str| row[name].as_str().unwrap_or_default().to_string();
 
     // Existing roles. Changes from earlier in this plan are applied below.
     let there = client.rows("SELECT rolname AS name FROM pg_catalog.pg_roles", host)?;
@@ -47,7 +49,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut known = |names: &[String], host: &mut Host| -> Result<Vec<String>, ModuleError> {
         let mut known = Vec::new();
         for name in names {
-            let is_there = host.remembered("database role", name).map_or(there.contains(name), |role| !matches!(role, Value::Null));
+            let is_there = host
+                .remembered("database role", name)
+                .map_or(there.contains(name), |role| !matches!(role, Value::Null));
             if is_there {
                 known.push(name.clone());
             } else if args.fail_on_role {
@@ -68,8 +72,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
          JOIN pg_catalog.pg_roles m ON m.oid = a.member WHERE m.rolname IN ({}) ORDER BY 1, 2",
         listed(&members)
     );
-    let is_so: Vec<(String, String)> = client.rows(&question, host)?.iter().map(|row| (text(row, "group"), text(row, "member"))).collect();
-    let belongs = |group: &str, member: &str, host: &mut Host| match host.remembered("database membership", &name(group, member)) {
+    let is_so: Vec<(String, String)> = client
+        .rows(&question, host)?
+        .iter()
+        .map(|row| (text(row, "group"), text(row, "member")))
+        .collect();
+    let belongs = |group: &str, member: &str, host: &mut Host| match host
+        .remembered("database membership", &name(group, member))
+    {
         Some(known) => !matches!(known, Value::Null),
         None => is_so.iter().any(|(g, m)| g == group && m == member),
     };
@@ -82,9 +92,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     }
     if args.state == State::Exact {
-        let others: BTreeSet<&String> = is_so.iter().map(|(group, _)| group).filter(|group| !groups.contains(group)).collect();
+        let others: BTreeSet<&String> =
+            is_so.iter().map(|(group, _)| group).filter(|group| !groups.contains(group)).collect();
         for group in others {
-            let leaving: Vec<&String> = members.iter().filter(|member| belongs(group, member, host)).collect();
+            let leaving: Vec<&String> =
+                members.iter().filter(|member| belongs(group, member, host)).collect();
             steps.extend(leaving.into_iter().map(|member| (group.clone(), member.clone(), false)));
         }
     }
@@ -92,9 +104,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     for (group, member, grants) in &steps {
         let sql = match grants {
             true => vec![format!("GRANT {} TO {}", identifier(group), identifier(member))],
-            false => leave(&client, std::slice::from_ref(group), std::slice::from_ref(member), host)?,
+            false => {
+                leave(&client, std::slice::from_ref(group), std::slice::from_ref(member), host)?
+            }
         };
-        let change = Change::new(if *grants { Action::Create } else { Action::Delete }, "database membership", name(group, member));
+        let change = Change::new(
+            if *grants { Action::Create } else { Action::Delete },
+            "database membership",
+            name(group, member),
+        );
         let becomes = if *grants { Value::Bool(true) } else { Value::Null };
         host.make_so(change, becomes, |host| client.tell(&sql, host))?;
         queries.extend(sql);
@@ -107,8 +125,8 @@ fn name(group: &str, member: &str) -> String {
     format!("{member} in {group}")
 }
 
-/// Builds the return values, with `granted` and `revoked` members by group; with `exact`, only for groups that changed. Each step is a
-/// group, a member, and whether it was granted.
+/// Builds the return values, with `granted` and `revoked` members by group; with `exact`, only for
+/// groups that changed. Each step is a group, a member, and whether it was granted.
 fn build_outcome(
     args: &Args,
     outcome: Outcome,
@@ -119,16 +137,28 @@ fn build_outcome(
 ) -> Outcome {
     let of = |grants: bool| {
         let named = if args.state == State::Exact { &[] } else { groups };
-        let mut all: Vec<&String> = named.iter().chain(steps.iter().filter(|step| step.2 == grants).map(|step| &step.0)).collect();
+        let mut all: Vec<&String> = named
+            .iter()
+            .chain(steps.iter().filter(|step| step.2 == grants).map(|step| &step.0))
+            .collect();
         all.sort();
         all.dedup();
         let who = |group: &String| {
-            steps.iter().filter(|step| step.0 == *group && step.2 == grants).map(|step| step.1.clone()).collect::<Vec<_>>()
+            steps
+                .iter()
+                .filter(|step| step.0 == *group && step.2 == grants)
+                .map(|step| step.1.clone())
+                .collect::<Vec<_>>()
         };
         Value::map(all.into_iter().map(|group| (group.clone(), Value::from(who(group)))))
     };
-    let outcome = outcome.with("state", args.state.word()).with("groups", groups.to_vec()).with("target_roles", members.to_vec());
-    let outcome = if args.state == State::Absent { outcome } else { outcome.with("granted", of(true)) };
-    let outcome = if args.state == State::Present { outcome } else { outcome.with("revoked", of(false)) };
+    let outcome = outcome
+        .with("state", args.state.word())
+        .with("groups", groups.to_vec())
+        .with("target_roles", members.to_vec());
+    let outcome =
+        if args.state == State::Absent { outcome } else { outcome.with("granted", of(true)) };
+    let outcome =
+        if args.state == State::Present { outcome } else { outcome.with("revoked", of(false)) };
     outcome.with("queries", queries)
 }

@@ -71,8 +71,12 @@ impl Login {
         if !host.has_program("psql") {
             return Err(host.missing_program("psql", "install the package `postgresql-client`"));
         }
-        if let Some(role) = self.session_role.as_ref().filter(|role| !self.trusts && is_suspicious(role)) {
-            return Err(ModuleError::failed(format!("Passed input '{role}' is potentially dangerous")));
+        if let Some(role) =
+            self.session_role.as_ref().filter(|role| !self.trusts && is_suspicious(role))
+        {
+            return Err(ModuleError::failed(format!(
+                "Passed input '{role}' is potentially dangerous"
+            )));
         }
         let mut client = self.client(database);
         client.heed_environment(host);
@@ -81,7 +85,9 @@ impl Login {
             false => client.query("SHOW server_version_num;", host),
         };
         let output = match answer {
-            Err(ModuleError::Unknown(_)) if host.supposes() => Output { code: 1, ..Output::default() },
+            Err(ModuleError::Unknown(_)) if host.supposes() => {
+                Output { code: 1, ..Output::default() }
+            }
             output => output?,
         };
         if !output.success() && host.supposes() {
@@ -95,20 +101,28 @@ impl Login {
             return Err(host.premature(Failure::new(message).hint(hint)));
         }
         client.version = output.text().trim().parse().unwrap_or(0);
-        client.first = self.session_role.as_ref().map(|role| format!("SET SESSION ROLE {};\n", identifier(role))).unwrap_or_default();
+        client.first = self
+            .session_role
+            .as_ref()
+            .map(|role| format!("SET SESSION ROLE {};\n", identifier(role)))
+            .unwrap_or_default();
         Ok(client)
     }
 
     /// Builds a client whose `PG*` environment variables hold this login, without connecting.
     fn client(&self, database: &str) -> Client {
         let mut environment: Vec<(String, String)> = Vec::new();
-        let mut set = |name: &str, value: &str| environment.push((name.to_string(), value.to_string()));
+        let mut set =
+            |name: &str, value: &str| environment.push((name.to_string(), value.to_string()));
         set("PGUSER", &self.user);
         set("PGDATABASE", database);
         set("PGPORT", &self.port.to_string());
         set("PGSSLMODE", self.ssl_mode);
         set("PGCLIENTENCODING", "UTF8");
-        set("PGOPTIONS", "-c client_min_messages=warning -c standard_conforming_strings=on -c DateStyle=ISO");
+        set(
+            "PGOPTIONS",
+            "-c client_min_messages=warning -c standard_conforming_strings=on -c DateStyle=ISO",
+        );
         // Use a fixed locale, because messages are both matched and displayed.
         set("LC_ALL", "C.UTF-8");
         if !self.password.is_empty() {
@@ -150,7 +164,9 @@ fn said(output: &Output) -> String {
 pub(crate) fn is_suspicious(text: &str) -> bool {
     let lower = text.to_lowercase();
     let Some((_, rest)) = lower.split_once(['\'', '"']) else { return false };
-    let then = |first: &str, second: &str| rest.split_once(first).is_some_and(|(_, rest)| rest.contains(second));
+    let then = |first: &str, second: &str| {
+        rest.split_once(first).is_some_and(|(_, rest)| rest.contains(second))
+    };
     rest.contains("--") || then("union", "select") || then("or", "=")
 }
 
@@ -159,7 +175,8 @@ impl Client {
     /// defaults, as PostgreSQL's own programs do, and appends its `PGOPTIONS`.
     fn heed_environment(&mut self, host: &Host) {
         for (name, value) in &mut self.environment {
-            let usual = [("PGUSER", "postgres"), ("PGPORT", "5432")].contains(&(name.as_str(), value.as_str()));
+            let usual = [("PGUSER", "postgres"), ("PGPORT", "5432")]
+                .contains(&(name.as_str(), value.as_str()));
             match host.variable(name) {
                 Some(other) if usual => *value = other,
                 Some(other) if name == "PGOPTIONS" => *value = format!("{value} {other}"),
@@ -169,9 +186,22 @@ impl Client {
     }
 
     fn command(&self, sql: &str) -> Command {
-        let argv = ["psql", "--no-psqlrc", "--no-password", "--quiet", "--no-align", "--tuples-only", "--set=ON_ERROR_STOP=1"];
+        let argv = [
+            "psql",
+            "--no-psqlrc",
+            "--no-password",
+            "--quiet",
+            "--no-align",
+            "--tuples-only",
+            "--set=ON_ERROR_STOP=1",
+        ];
         let stdin = format!("{}{sql}\n", self.first).into_bytes();
-        Command { stdin: Some(stdin), environment: self.environment.clone(), cwd: Some("/".into()), ..Command::new(argv) }
+        Command {
+            stdin: Some(stdin),
+            environment: self.environment.clone(),
+            cwd: Some("/".into()),
+            ..Command::new(argv)
+        }
     }
 
     /// Runs read-only SQL with `psql`, in plans too. The caller checks the exit code.
@@ -187,7 +217,10 @@ impl Client {
         }
         let output = self.query(&as_json(question), host)?;
         if !output.success() {
-            return Err(host.premature(Failure::new(format!("the server refuses a question: {}", said(&output)))));
+            return Err(host.premature(Failure::new(format!(
+                "the server refuses a question: {}",
+                said(&output)
+            ))));
         }
         let json: Json = serde_json::from_slice(&output.stdout).unwrap_or_default();
         Ok(json.as_array().cloned().unwrap_or_default())
@@ -204,9 +237,14 @@ impl Client {
         self.perform(&format!("BEGIN;\n{body}COMMIT;"), host).map(drop)
     }
 
-    /// Runs statements in one transaction, then returns the first row of the query `question`. Uses one connection, as the statements may
-    /// change the login.
-    pub(crate) fn tell_and_ask(&self, statements: &[String], question: &str, host: &mut Host) -> Result<Option<Json>, ModuleError> {
+    /// Runs statements in one transaction, then returns the first row of the query `question`. Uses
+    /// one connection, as the statements may change the login.
+    pub(crate) fn tell_and_ask(
+        &self,
+        statements: &[String],
+        question: &str,
+        host: &mut Host,
+    ) -> Result<Option<Json>, ModuleError> {
         let body: String = statements.iter().map(|s| format!("{s};\n")).collect();
         let said = self.perform(&format!("BEGIN;\n{body}COMMIT;\n{}", as_json(question)), host)?;
         let json: Json = serde_json::from_str(said.trim()).unwrap_or_default();
@@ -215,27 +253,40 @@ impl Client {
 
     /// Runs statements outside a transaction, as `CREATE DATABASE` requires. Does nothing in a
     /// plan.
-    pub(crate) fn tell_alone(&self, statements: &[String], host: &mut Host) -> Result<(), ModuleError> {
+    pub(crate) fn tell_alone(
+        &self,
+        statements: &[String],
+        host: &mut Host,
+    ) -> Result<(), ModuleError> {
         let body: String = statements.iter().map(|s| format!("{s};\n")).collect();
         self.perform(&body, host).map(drop)
     }
 
-    /// Runs SQL that changes something and returns its stdout, or fails with the server's error. In a plan, runs nothing and returns an
-    /// empty string.
+    /// Runs SQL that changes something and returns its stdout, or fails with the server's error. In
+    /// a plan, runs nothing and returns an empty string.
     fn perform(&self, sql: &str, host: &mut Host) -> Result<String, ModuleError> {
         match host.perform(&self.command(sql))? {
             Some(output) if !output.success() => {
                 let said = said(&output);
-                let error = said.lines().find_map(|line| line.split_once("ERROR:").map(|(_, error)| error.trim().to_string()));
-                Err(Failure::new(format!("the server refuses it: {said}")).with("msg", error.unwrap_or(said)).into())
+                let error = said.lines().find_map(|line| {
+                    line.split_once("ERROR:").map(|(_, error)| error.trim().to_string())
+                });
+                Err(Failure::new(format!("the server refuses it: {said}"))
+                    .with("msg", error.unwrap_or(said))
+                    .into())
             }
             output => Ok(output.unwrap_or_default().text()),
         }
     }
 
-    /// Builds a command for another client program, such as `pg_dump`, with this login in its environment.
+    /// Builds a command for another client program, such as `pg_dump`, with this login in its
+    /// environment.
     pub(crate) fn program(&self, argv: Vec<String>) -> Command {
-        Command { environment: self.environment.clone(), cwd: Some("/".into()), ..Command::new(argv) }
+        Command {
+            environment: self.environment.clone(),
+            cwd: Some("/".into()),
+            ..Command::new(argv)
+        }
     }
 }
 
@@ -244,11 +295,19 @@ fn as_json(question: &str) -> String {
     format!("SELECT coalesce(json_agg(row_to_json(t)), '[]') FROM ({question}) t;")
 }
 
-/// Returns, without running them, the REVOKE statements that take `members` out of `groups`. From version 16 on there is one per grantor,
-/// as a plain `REVOKE` ends only the membership that the current user granted and merely warns if there is none
+/// Returns, without running them, the REVOKE statements that take `members` out of `groups`. From
+/// version 16 on there is one per grantor, as a plain `REVOKE` ends only the membership that the
+/// current user granted and merely warns if there is none
 /// (<https://www.postgresql.org/docs/16/sql-revoke.html>).
-pub(crate) fn leave(client: &Client, groups: &[String], members: &[String], host: &mut Host) -> Result<Vec<String>, ModuleError> {
-    let all = |names: &[String], how: fn(&str) -> String| names.iter().map(|name| how(name)).collect::<Vec<_>>().join(", ");
+pub(crate) fn leave(
+    client: &Client,
+    groups: &[String],
+    members: &[String],
+    host: &mut Host,
+) -> Result<Vec<String>, ModuleError> {
+    let all = |names: &[String], how: fn(&str) -> String| {
+        names.iter().map(|name| how(name)).collect::<Vec<_>>().join(", ")
+    };
     let plain = format!("REVOKE {} FROM {}", all(groups, identifier), all(members, role));
     if client.version < 160_000 {
         return Ok(vec![plain]);
@@ -260,7 +319,11 @@ pub(crate) fn leave(client: &Client, groups: &[String], members: &[String], host
         all(groups, literal),
         all(members, literal)
     );
-    let found: Vec<String> = client.rows(&question, host)?.iter().filter_map(|row| row["sql"].as_str().map(str::to_string)).collect();
+    let found: Vec<String> = client
+        .rows(&question, host)?
+        .iter()
+        .filter_map(|row| row["sql"].as_str().map(str::to_string))
+        .collect();
     // A plan may include groups that do not exist on the server yet.
     Ok(if found.is_empty() { vec![plain] } else { found })
 }
@@ -283,9 +346,13 @@ pub(crate) fn role(name: &str) -> String {
     }
 }
 
-/// Unquotes a name that is written as a quoted identifier, such as `"a.b"`; other names stay as they are.
+/// Unquotes a name that is written as a quoted identifier, such as `"a.b"`; other names stay as
+/// they are.
 pub(crate) fn bare(name: &str) -> String {
-    let inner = name.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).filter(|inner| !inner.replace("\"\"", "").contains('"'));
+    let inner = name
+        .strip_prefix('"')
+        .and_then(|rest| rest.strip_suffix('"'))
+        .filter(|inner| !inner.replace("\"\"", "").contains('"'));
     inner.map_or_else(|| name.to_string(), |inner| inner.replace("\"\"", "\""))
 }
 
@@ -304,9 +371,15 @@ mod tests {
         assert_eq!(identifier("a\"b"), "\"a\"\"b\"");
         assert_eq!((role("public").as_str(), role("app").as_str()), ("PUBLIC", "\"app\""));
         assert_eq!(comment_on("ROLE x", ""), "COMMENT ON ROLE x IS ''");
-        assert_eq!(["a.b", "\"a.b\"", "\"a\"\"b\"", "\"a\"b\""].map(bare), ["a.b", "a.b", "a\"b", "\"a\"b\""]);
+        assert_eq!(
+            ["a.b", "\"a.b\"", "\"a\"\"b\"", "\"a\"b\""].map(bare),
+            ["a.b", "a.b", "a\"b", "\"a\"b\""]
+        );
         assert!(
-            is_suspicious("x\"; DROP TABLE y; --") && is_suspicious("a' or 1=1") && !is_suspicious("o'brien") && !is_suspicious("a--b")
+            is_suspicious("x\"; DROP TABLE y; --")
+                && is_suspicious("a' or 1=1")
+                && !is_suspicious("o'brien")
+                && !is_suspicious("a--b")
         );
     }
 
@@ -321,13 +394,19 @@ mod tests {
             ..Login::default()
         };
         let goes_to = |host: &str| {
-            let environment = Login { host: host.into(), ..login.clone() }.client("app").environment;
+            let environment =
+                Login { host: host.into(), ..login.clone() }.client("app").environment;
             environment.into_iter().find(|(name, _)| name == "PGHOST").map(|(_, place)| place)
         };
-        assert_eq!(["localhost", "db"].map(goes_to), ["/run/pg", "db"].map(|place| Some(place.to_owned())));
+        assert_eq!(
+            ["localhost", "db"].map(goes_to),
+            ["/run/pg", "db"].map(|place| Some(place.to_owned()))
+        );
         let command = login.client("app").command("SELECT 1");
         assert!(!command.line().contains("secret"));
-        let of = |name: &str| command.environment.iter().find(|(n, _)| n == name).map(|(_, v)| v.as_str());
+        let of = |name: &str| {
+            command.environment.iter().find(|(n, _)| n == name).map(|(_, v)| v.as_str())
+        };
         assert_eq!(
             (of("PGPASSWORD"), of("PGHOST"), of("PGPORT"), of("PGDATABASE")),
             (Some("secret"), Some("/run/pg"), Some("5433"), Some("app"))

@@ -33,12 +33,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 ("full", Value::from(format!("{major}.{minor}"))),
                 ("raw", Value::from_json(&raw["raw"])),
             ]);
-            Ok(Outcome::new().with("is_available", true).with("server_version", version).with("conn_err_msg", ""))
+            Ok(Outcome::new()
+                .with("is_available", true)
+                .with("server_version", version)
+                .with("conn_err_msg", ""))
         }
         Err(ModuleError::Failed(failure)) => {
             let none = Value::map::<&str>([]);
             let why = failure.message.trim_start_matches(REFUSED).to_string();
-            Ok(Outcome::new().with("is_available", false).with("server_version", none).with("conn_err_msg", why))
+            Ok(Outcome::new()
+                .with("is_available", false)
+                .with("server_version", none)
+                .with("conn_err_msg", why))
         }
         Err(unknown) => Err(unknown),
     }

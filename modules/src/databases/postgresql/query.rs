@@ -44,7 +44,9 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     args.refuse_suspicious(&[&args.login_db])?;
     if args.positional_args.is_some() && args.named_args.is_some() {
-        return Err(ModuleError::failed("parameters are mutually exclusive: positional_args|named_args"));
+        return Err(ModuleError::failed(
+            "parameters are mutually exclusive: positional_args|named_args",
+        ));
     }
     let given: Vec<String> = match args.query.reveal() {
         Value::List(list) => list.iter().map(ToString::to_string).collect(),
@@ -68,15 +70,22 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !reads {
         output = host.perform(&client.command(&script(args, &queries, false)))?;
     }
-    let outcome = Outcome::new().with("query", queries.last().cloned()).with("query_list", given.clone());
+    let outcome =
+        Outcome::new().with("query", queries.last().cloned()).with("query_list", given.clone());
     let Some(output) = output else {
         host.unpredicted(change());
-        let names = ["query_result", "query_all_results", "rowcount", "statusmessage", "execution_time_ms"];
+        let names =
+            ["query_result", "query_all_results", "rowcount", "statusmessage", "execution_time_ms"];
         return Ok(names.into_iter().fold(outcome, |outcome, name| outcome.with_unknown(name)));
     };
     if !output.success() {
-        let message = format!("Cannot execute SQL '{}': {}", given.join("; "), super::said(&output));
-        return Err(if reads { host.premature(Failure::new(message)) } else { Failure::new(message).into() });
+        let message =
+            format!("Cannot execute SQL '{}': {}", given.join("; "), super::said(&output));
+        return Err(if reads {
+            host.premature(Failure::new(message))
+        } else {
+            Failure::new(message).into()
+        });
     }
     let answers: Vec<Answer> = Answer::all(&output.text(), &queries);
     let count: i64 = answers.iter().map(|a| a.count).sum();
@@ -93,18 +102,26 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .with("execution_time_ms", Value::list(answers.iter().map(|_| time.into()))))
 }
 
-/// Builds the `psql` script that runs the queries with CSV output, markers between the results and the column types of each. `reads` makes
-/// the transaction read-only.
+/// Builds the `psql` script that runs the queries with CSV output, markers between the results and
+/// the column types of each. `reads` makes the transaction read-only.
 fn script(args: &Args, queries: &[String], reads: bool) -> String {
-    let mut out = String::from("\\set QUIET off\n\\pset format csv\n\\pset tuples_only off\n\\pset footer off\n");
+    let mut out = String::from(
+        "\\set QUIET off\n\\pset format csv\n\\pset tuples_only off\n\\pset footer off\n",
+    );
     out += &format!("\\pset null '{NONE}'\n");
     // Output before the first marker is not part of any result.
     if let Some(encoding) = &args.encoding {
         // The script is always UTF-8, so switch back; otherwise the server would misread it.
-        out += &format!("SET client_encoding = {};\nSET client_encoding = 'UTF8';\n", literal(encoding));
+        out += &format!(
+            "SET client_encoding = {};\nSET client_encoding = 'UTF8';\n",
+            literal(encoding)
+        );
     }
     if let Some(path) = &args.search_path {
-        out += &format!("SET search_path TO {};\n", path.iter().map(|s| super::identifier(s)).collect::<Vec<_>>().join(", "));
+        out += &format!(
+            "SET search_path TO {};\n",
+            path.iter().map(|s| super::identifier(s)).collect::<Vec<_>>().join(", ")
+        );
     }
     if reads {
         out += "BEGIN READ ONLY;\n";
@@ -141,13 +158,20 @@ impl Answer {
         // The parts are a preamble, two for each query, and a trailer.
         let body = parts.get(1..parts.len().saturating_sub(1)).unwrap_or_default();
         let pairs = body.chunks(2).filter(|pair| pair.len() == 2);
-        pairs.zip(queries).map(|(pair, query)| Answer::read(pair[0], pair[1], only_asks(query))).collect()
+        pairs
+            .zip(queries)
+            .map(|(pair, query)| Answer::read(pair[0], pair[1], only_asks(query)))
+            .collect()
     }
 
-    /// Parses one statement's CSV output, typing its values by `types`, the output of `\gdesc`. `asks` marks a read-only query, whose
-    /// output has no command tag.
+    /// Parses one statement's CSV output, typing its values by `types`, the output of `\gdesc`.
+    /// `asks` marks a read-only query, whose output has no command tag.
     fn read(types: &str, text: &str, asks: bool) -> Answer {
-        let types: Vec<String> = csv(types).into_iter().skip(1).filter_map(|row| row.into_iter().nth(1).flatten()).collect();
+        let types: Vec<String> = csv(types)
+            .into_iter()
+            .skip(1)
+            .filter_map(|row| row.into_iter().nth(1).flatten())
+            .collect();
         let text = text.strip_suffix('\n').unwrap_or(text);
         // A command that changes rows prints a tag, after its rows if it returns any.
         let (table, tag) = match text.rsplit_once('\n') {
@@ -163,7 +187,12 @@ impl Answer {
             .map(|row| {
                 let pairs = names.iter().zip(row).enumerate();
                 Value::map(pairs.map(|(n, (name, value))| {
-                    (name, value.map_or(Value::Null, |v| typed(&v, types.get(n).map_or("text", String::as_str))))
+                    (
+                        name,
+                        value.map_or(Value::Null, |v| {
+                            typed(&v, types.get(n).map_or("text", String::as_str))
+                        }),
+                    )
                 }))
             })
             .collect();
@@ -173,9 +202,12 @@ impl Answer {
         Answer { rows: has_rows.then_some(rows), count, status }
     }
 
-    /// Returns the rows as a list, or an empty dictionary for a statement that returns no result set.
+    /// Returns the rows as a list, or an empty dictionary for a statement that returns no result
+    /// set.
     fn shown(&self) -> Value {
-        self.rows.as_ref().map_or_else(|| Value::from(Map::default()), |rows| Value::list(rows.clone()))
+        self.rows
+            .as_ref()
+            .map_or_else(|| Value::from(Map::default()), |rows| Value::list(rows.clone()))
     }
 
     /// Returns true if the command may have changed something.
@@ -195,7 +227,9 @@ fn is_tag(line: &str) -> bool {
     let first = words.next().unwrap_or_default();
     let upper = first.len() > 1 && first.chars().all(|c| c.is_ascii_uppercase());
     upper
-        && words.all(|w| w.chars().all(|c| c.is_ascii_uppercase() || c.is_ascii_digit()) && !w.is_empty())
+        && words.all(|w| {
+            w.chars().all(|c| c.is_ascii_uppercase() || c.is_ascii_digit()) && !w.is_empty()
+        })
         && COMMAND_TAGS.contains(&first)
 }
 
@@ -261,8 +295,11 @@ fn typed(text: &str, kind: &str) -> Value {
 
 /// Parses an array literal such as `{1,"a b",NULL,{2,3}}` into a list of values of the type `kind`.
 fn parse_array(text: &str, kind: &str) -> Value {
-    let Some(inner) = text.strip_prefix('{').and_then(|text| text.strip_suffix('}')) else { return Value::str(text) };
-    let (mut all, mut word, mut depth, mut quoted, mut was_quoted) = (Vec::new(), String::new(), 0, false, false);
+    let Some(inner) = text.strip_prefix('{').and_then(|text| text.strip_suffix('}')) else {
+        return Value::str(text);
+    };
+    let (mut all, mut word, mut depth, mut quoted, mut was_quoted) =
+        (Vec::new(), String::new(), 0, false, false);
     let one = |word: &str, was_quoted: bool| match word {
         "NULL" if !was_quoted => Value::Null,
         nested if !was_quoted && nested.starts_with('{') => parse_array(nested, kind),
@@ -278,7 +315,9 @@ fn parse_array(text: &str, kind: &str) -> Value {
                 quoted = !quoted;
                 if depth > 0 { word.push(c) } else { was_quoted = true }
             }
-            ',' if depth == 0 && !quoted => all.push(one(&std::mem::take(&mut word), std::mem::take(&mut was_quoted))),
+            ',' if depth == 0 && !quoted => {
+                all.push(one(&std::mem::take(&mut word), std::mem::take(&mut was_quoted)))
+            }
             c => {
                 depth += if quoted { 0 } else { i32::from(c == '{') - i32::from(c == '}') };
                 word.push(c);
@@ -293,23 +332,29 @@ fn parse_array(text: &str, kind: &str) -> Value {
 
 /// Converts a PostgreSQL timestamp to ISO 8601, e.g. `2024-02-03T04:05:06+00:00`.
 fn iso_timestamp(text: &str) -> String {
-    let Some((date, time)) = text.split_once(' ').filter(|(_, time)| !time.contains(' ')) else { return text.to_string() };
+    let Some((date, time)) = text.split_once(' ').filter(|(_, time)| !time.contains(' ')) else {
+        return text.to_string();
+    };
     let zone = time.rfind(['+', '-']).map_or("", |at| &time[at..]);
     format!("{date}T{time}{}", if zone.len() == 3 { ":00" } else { "" })
 }
 
-/// Formats an interval as Python's `timedelta` does: `1 day, 2:03:04`. One with months stays as the server wrote it.
+/// Formats an interval as Python's `timedelta` does: `1 day, 2:03:04`. One with months stays as the
+/// server wrote it.
 fn python_interval(text: &str) -> String {
     let (days, time) = match text.split_once(" day") {
         Some((days, rest)) => (Some(days), rest.trim_start_matches('s').trim()),
         None => (None, text),
     };
-    let is_time = time.len() >= 8 && time.bytes().all(|b| b.is_ascii_digit() || matches!(b, b':' | b'.'));
+    let is_time =
+        time.len() >= 8 && time.bytes().all(|b| b.is_ascii_digit() || matches!(b, b':' | b'.'));
     let time = if time.is_empty() { "0:00:00" } else { time.strip_prefix('0').unwrap_or(time) };
     match days {
         _ if !is_time && !text.ends_with(" day") && !text.ends_with(" days") => text.to_string(),
         Some(days) if days.parse::<i64>().is_err() => text.to_string(),
-        Some(days) => format!("{days} day{}, {time}", if matches!(days, "1" | "-1") { "" } else { "s" }),
+        Some(days) => {
+            format!("{days} day{}, {time}", if matches!(days, "1" | "-1") { "" } else { "s" })
+        }
         None => time.to_string(),
     }
 }
@@ -377,7 +422,8 @@ const SIDE_EFFECT_KEYWORDS: &[&str] = &[
 
 /// Returns true if the statement's text shows it to be read-only.
 fn only_asks(query: &str) -> bool {
-    let (upper, words) = (query.trim_start_matches(['(', ' ', '\n', '\t']).to_uppercase(), spaced_words(query));
+    let (upper, words) =
+        (query.trim_start_matches(['(', ' ', '\n', '\t']).to_uppercase(), spaced_words(query));
     let word = upper.split(|c: char| !c.is_ascii_alphabetic()).next().unwrap_or_default();
     let one = !query.trim().trim_end_matches(';').contains(';');
     one && matches!(word, "SELECT" | "SHOW" | "VALUES" | "TABLE")
@@ -390,7 +436,9 @@ fn refuse_commands(query: &str) -> Result<(), ModuleError> {
     let mut n = 0;
     while n < chars.len() {
         let rest = |from: usize, end: &[char]| {
-            (from..chars.len()).find(|at| chars[*at..].starts_with(end)).map_or(chars.len(), |at| at + end.len())
+            (from..chars.len())
+                .find(|at| chars[*at..].starts_with(end))
+                .map_or(chars.len(), |at| at + end.len())
         };
         n = match chars[n] {
             '\\' => {
@@ -409,7 +457,8 @@ fn refuse_commands(query: &str) -> Result<(), ModuleError> {
             '-' if chars.get(n + 1) == Some(&'-') => rest(n, &['\n']),
             '/' if chars.get(n + 1) == Some(&'*') => rest(n + 2, &['*', '/']),
             '$' => {
-                let end = (n + 1..chars.len()).find(|at| !(chars[*at].is_alphanumeric() || chars[*at] == '_'));
+                let end = (n + 1..chars.len())
+                    .find(|at| !(chars[*at].is_alphanumeric() || chars[*at] == '_'));
                 match end.filter(|at| chars[*at] == '$') {
                     Some(end) => rest(end + 1, &chars[n..=end]),
                     None => n + 1,
@@ -438,8 +487,15 @@ fn filled(query: &str, args: &Args) -> Result<String, ModuleError> {
         } else if let Some(tail) = after.strip_prefix('s') {
             out += &quoted(values.next().ok_or_else(|| wrong("not enough arguments"))?);
             rest = tail;
-        } else if let Some((name, tail)) = after.strip_prefix('(').and_then(|inner| inner.split_once(")s")) {
-            out += &quoted(args.named_args.as_ref().and_then(|map| map.get(name)).ok_or_else(|| wrong(&format!("no argument {name}")))?);
+        } else if let Some((name, tail)) =
+            after.strip_prefix('(').and_then(|inner| inner.split_once(")s"))
+        {
+            out += &quoted(
+                args.named_args
+                    .as_ref()
+                    .and_then(|map| map.get(name))
+                    .ok_or_else(|| wrong(&format!("no argument {name}")))?,
+            );
             rest = tail;
         } else {
             return Err(wrong("a literal % is written %%"));
@@ -448,12 +504,17 @@ fn filled(query: &str, args: &Args) -> Result<String, ModuleError> {
     Ok(out + rest)
 }
 
-/// Formats a list as the text of a PostgreSQL array, e.g. `{1, "a b"}`, without SQL quotes around it.
+/// Formats a list as the text of a PostgreSQL array, e.g. `{1, "a b"}`, without SQL quotes around
+/// it.
 fn array(value: &Value) -> String {
     match value.reveal() {
-        Value::List(items) => format!("{{{}}}", items.iter().map(array).collect::<Vec<_>>().join(", ")),
+        Value::List(items) => {
+            format!("{{{}}}", items.iter().map(array).collect::<Vec<_>>().join(", "))
+        }
         Value::Null => "NULL".into(),
-        text @ Value::Str(_) => format!("\"{}\"", text.to_string().replace('\\', "\\\\").replace('"', "\\\"")),
+        text @ Value::Str(_) => {
+            format!("\"{}\"", text.to_string().replace('\\', "\\\\").replace('"', "\\\""))
+        }
         other => other.to_string().to_lowercase(),
     }
 }

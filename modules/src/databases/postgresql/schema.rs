@@ -35,7 +35,11 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    args.refuse_suspicious(&[&args.name, &args.owner, args.comment.as_deref().unwrap_or_default()])?;
+    args.refuse_suspicious(&[
+        &args.name,
+        &args.owner,
+        args.comment.as_deref().unwrap_or_default(),
+    ])?;
     let args = &Args { name: bare(&args.name), ..args.clone() };
     let client = args.login().open(&args.login_db, host)?;
     let key = format!("{} {}", args.login_db, args.name);
@@ -53,19 +57,34 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let name = identifier(&args.name);
     let mut sql = Vec::new();
-    let mut change = Change::new(if there.is_some() { Action::Update } else { Action::Create }, "database schema", key.as_str());
+    let mut change = Change::new(
+        if there.is_some() { Action::Update } else { Action::Create },
+        "database schema",
+        key.as_str(),
+    );
     let mut becomes = there.clone().unwrap_or_else(|| json!({}));
     if args.state == State::Absent {
         if there.is_some() {
-            sql.push(format!("DROP SCHEMA {name}{}", if args.cascade_drop { " CASCADE" } else { "" }));
-            let change = Change::new(Action::Delete, "database schema", key.as_str()).field("state", "present", Value::Null);
+            sql.push(format!(
+                "DROP SCHEMA {name}{}",
+                if args.cascade_drop { " CASCADE" } else { "" }
+            ));
+            let change = Change::new(Action::Delete, "database schema", key.as_str()).field(
+                "state",
+                "present",
+                Value::Null,
+            );
             host.make_so(change, Value::Null, |host| client.tell(&sql, host))?;
         }
         return Ok(Outcome::new().with("schema", args.name.as_str()).with("queries", sql));
     }
     let owner = becomes["owner"].clone();
     if there.is_none() {
-        let clause = if args.owner.is_empty() { String::new() } else { format!(" AUTHORIZATION {}", super::role(&args.owner)) };
+        let clause = if args.owner.is_empty() {
+            String::new()
+        } else {
+            format!(" AUTHORIZATION {}", super::role(&args.owner))
+        };
         sql.push(format!("CREATE SCHEMA {name}{clause}"));
         change = change.field("state", Value::Null, "present");
     } else if !args.owner.is_empty() && owner != json!(args.owner) {
@@ -75,7 +94,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !args.owner.is_empty() {
         becomes["owner"] = json!(args.owner);
     }
-    if let Some(comment) = args.comment.as_ref().filter(|c| becomes["comment"].as_str().unwrap_or_default() != *c) {
+    if let Some(comment) =
+        args.comment.as_ref().filter(|c| becomes["comment"].as_str().unwrap_or_default() != *c)
+    {
         sql.push(comment_on(&format!("SCHEMA {name}"), comment));
         change = change.field("comment", Value::from_json(&becomes["comment"]), comment.as_str());
         becomes["comment"] = json!(comment);

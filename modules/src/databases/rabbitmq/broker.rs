@@ -74,12 +74,19 @@ pub(super) enum Order<'a> {
 
 impl Broker {
     /// Returns the task's broker: the one at `interface` if given, otherwise the one on the host.
-    pub(super) fn of(node: &str, interface: Option<Request>, host: &mut Host) -> Result<Broker, ModuleError> {
+    pub(super) fn of(
+        node: &str,
+        interface: Option<Request>,
+        host: &mut Host,
+    ) -> Result<Broker, ModuleError> {
         if let Some(interface) = interface {
             return Ok(Broker::Interface(Box::new(interface)));
         }
         if !host.has_program("rabbitmqctl") {
-            return Err(host.missing_program("rabbitmqctl", "install the package `rabbitmq-server`, or name the broker by `login_host`"));
+            return Err(host.missing_program(
+                "rabbitmqctl",
+                "install the package `rabbitmq-server`, or name the broker by `login_host`",
+            ));
         }
         Ok(Broker::Program(node.to_string()))
     }
@@ -93,35 +100,62 @@ impl Broker {
         }
     }
 
-    pub(super) fn list(&self, listing: Listing<'_>, host: &mut Host) -> Result<Vec<Value>, ModuleError> {
+    pub(super) fn list(
+        &self,
+        listing: Listing<'_>,
+        host: &mut Host,
+    ) -> Result<Vec<Value>, ModuleError> {
         let (verb, options, words, path): (_, &[&str], &[&str], _) = match &listing {
             Listing::Vhosts => ("list_vhosts", &[], &["name", "tracing"], vec!["vhosts"]),
-            Listing::Policies(vhost) => ("list_policies", &["-p", vhost], &[], vec!["policies", vhost]),
+            Listing::Policies(vhost) => {
+                ("list_policies", &["-p", vhost], &[], vec!["policies", vhost])
+            }
             Listing::Users => ("list_users", &[], &[], vec!["users"]),
-            Listing::Permissions(user) => ("list_user_permissions", &[], &[user], vec!["users", user, "permissions"]),
-            Listing::TopicPermissions(user) => ("list_user_topic_permissions", &[], &[user], vec!["users", user, "topic-permissions"]),
+            Listing::Permissions(user) => {
+                ("list_user_permissions", &[], &[user], vec!["users", user, "permissions"])
+            }
+            Listing::TopicPermissions(user) => (
+                "list_user_topic_permissions",
+                &[],
+                &[user],
+                vec!["users", user, "topic-permissions"],
+            ),
         };
         let json = match self {
             Broker::Interface(request) => api_get(request, &path, host)?,
             Broker::Program(node) => {
-                let options: Vec<&str> = options.iter().copied().chain(["--formatter=json"]).collect();
+                let options: Vec<&str> =
+                    options.iter().copied().chain(["--formatter=json"]).collect();
                 let output = host.query(&program(node, verb, &options, words))?;
                 if !output.success() {
-                    let said = if output.stderr.is_empty() { output.text() } else { output.errors() };
-                    let message = format!("the broker {node} does not answer to `{verb}`: {}", said.trim());
+                    let said =
+                        if output.stderr.is_empty() { output.text() } else { output.errors() };
+                    let message =
+                        format!("the broker {node} does not answer to `{verb}`: {}", said.trim());
                     return Err(host.premature(Failure::new(message).with("rc", output.code)));
                 }
-                parse_listing(&output.text()).map_err(|why| ModuleError::failed(format!("`rabbitmqctl {verb}` answers no JSON: {why}")))?
+                parse_listing(&output.text()).map_err(|why| {
+                    ModuleError::failed(format!("`rabbitmqctl {verb}` answers no JSON: {why}"))
+                })?
             }
         };
         Ok(Value::from_json(&json).as_list().unwrap_or_default().to_vec())
     }
 
     /// Returns true if the user already has this password.
-    pub(super) fn knows(&self, user: &str, password: &str, host: &mut Host) -> Result<bool, ModuleError> {
+    pub(super) fn knows(
+        &self,
+        user: &str,
+        password: &str,
+        host: &mut Host,
+    ) -> Result<bool, ModuleError> {
         match self {
-            Broker::Program(node) => Ok(host.query(&with_password(program(node, "authenticate_user", &[], &[user]), password))?.success()),
-            Broker::Interface(request) => Ok(password_matches(&api_get(request, &["users", user], host)?, password)),
+            Broker::Program(node) => Ok(host
+                .query(&with_password(program(node, "authenticate_user", &[], &[user]), password))?
+                .success()),
+            Broker::Interface(request) => {
+                Ok(password_matches(&api_get(request, &["users", user], host)?, password))
+            }
         }
     }
 
@@ -134,7 +168,8 @@ impl Broker {
     pub(super) fn with_password(&self, password: &str) -> Broker {
         match self {
             Broker::Interface(request) => {
-                let login = request.login.as_ref().map(|(user, _)| (user.clone(), password.to_string()));
+                let login =
+                    request.login.as_ref().map(|(user, _)| (user.clone(), password.to_string()));
                 Broker::Interface(Box::new(Request { login, ..(**request).clone() }))
             }
             Broker::Program(_) => self.clone(),
@@ -164,31 +199,51 @@ impl Broker {
 impl Order<'_> {
     /// Returns the `rabbitmqctl` commands for this operation.
     fn commands(&self, node: &str) -> Vec<Command> {
-        let run = |verb: &str, options: &[&str], words: &[&str]| program(node, verb, options, words);
+        let run =
+            |verb: &str, options: &[&str], words: &[&str]| program(node, verb, options, words);
         let one = match self {
             Order::AddVhost(name) => run("add_vhost", &[], &[name]),
             Order::DeleteVhost(name) => run("delete_vhost", &[], &[name]),
-            Order::Trace { vhost, on } => run(if *on { "trace_on" } else { "trace_off" }, &["-p", vhost], &[]),
-            Order::SetPolicy { vhost, name, pattern, apply_to, priority, definition } => {
-                run("set_policy", &["-p", vhost, "--priority", priority, "--apply-to", apply_to], &[name, pattern, &definition.to_string()])
+            Order::Trace { vhost, on } => {
+                run(if *on { "trace_on" } else { "trace_off" }, &["-p", vhost], &[])
             }
+            Order::SetPolicy { vhost, name, pattern, apply_to, priority, definition } => run(
+                "set_policy",
+                &["-p", vhost, "--priority", priority, "--apply-to", apply_to],
+                &[name, pattern, &definition.to_string()],
+            ),
             Order::ClearPolicy { vhost, name } => run("clear_policy", &["-p", vhost], &[name]),
             Order::AddUser(name, password) => {
                 let add = with_password(run("add_user", &[], &[name]), password);
-                return [add].into_iter().chain(password.is_empty().then(|| run("clear_password", &[], &[name]))).collect();
+                return [add]
+                    .into_iter()
+                    .chain(password.is_empty().then(|| run("clear_password", &[], &[name])))
+                    .collect();
             }
             Order::DeleteUser(name) => run("delete_user", &[], &[name]),
             Order::SetPassword(name, "") => run("clear_password", &[], &[name]),
-            Order::SetPassword(name, password) => with_password(run("change_password", &[], &[name]), password),
-            Order::SetTags(name, tags) => {
-                run("set_user_tags", &[], &[name].into_iter().copied().chain(tags.iter().map(String::as_str)).collect::<Vec<_>>())
+            Order::SetPassword(name, password) => {
+                with_password(run("change_password", &[], &[name]), password)
             }
-            Order::Permit(vhost, user, [configure, write, read]) => run("set_permissions", &["-p", vhost], &[user, configure, write, read]),
+            Order::SetTags(name, tags) => run(
+                "set_user_tags",
+                &[],
+                &[name]
+                    .into_iter()
+                    .copied()
+                    .chain(tags.iter().map(String::as_str))
+                    .collect::<Vec<_>>(),
+            ),
+            Order::Permit(vhost, user, [configure, write, read]) => {
+                run("set_permissions", &["-p", vhost], &[user, configure, write, read])
+            }
             Order::Forbid(vhost, user) => run("clear_permissions", &["-p", vhost], &[user]),
             Order::PermitTopic(vhost, user, exchange, [write, read]) => {
                 run("set_topic_permissions", &["-p", vhost], &[user, exchange, write, read])
             }
-            Order::ForbidTopic(vhost, user, exchange) => run("clear_topic_permissions", &["-p", vhost], &[user, exchange]),
+            Order::ForbidTopic(vhost, user, exchange) => {
+                run("clear_topic_permissions", &["-p", vhost], &[user, exchange])
+            }
         };
         vec![one]
     }
@@ -200,16 +255,20 @@ impl Order<'_> {
             Order::AddVhost(name) => put(&["vhosts", name], json!({})),
             Order::Trace { vhost, on } => put(&["vhosts", vhost], json!({"tracing": on})),
             Order::SetPolicy { vhost, name, pattern, apply_to, priority, definition } => {
-                let priority: i64 = priority.parse().map_err(|_| Failure::new(format!("priority: {priority:?} is no number")))?;
+                let priority: i64 = priority
+                    .parse()
+                    .map_err(|_| Failure::new(format!("priority: {priority:?} is no number")))?;
                 let body = json!({"pattern": pattern, "apply-to": apply_to, "priority": priority, "definition": definition});
                 put(&["policies", vhost, name], body)
             }
-            Order::Permit(vhost, user, [configure, write, read]) => {
-                put(&["permissions", vhost, user], json!({"configure": configure, "write": write, "read": read}))
-            }
-            Order::PermitTopic(vhost, user, exchange, [write, read]) => {
-                put(&["topic-permissions", vhost, user], json!({"exchange": exchange, "write": write, "read": read}))
-            }
+            Order::Permit(vhost, user, [configure, write, read]) => put(
+                &["permissions", vhost, user],
+                json!({"configure": configure, "write": write, "read": read}),
+            ),
+            Order::PermitTopic(vhost, user, exchange, [write, read]) => put(
+                &["topic-permissions", vhost, user],
+                json!({"exchange": exchange, "write": write, "read": read}),
+            ),
             Order::AddUser(name, password) => {
                 let mut body = password_body(password);
                 body["tags"] = json!("");
@@ -218,7 +277,8 @@ impl Order<'_> {
             // A PUT replaces the whole user, so resend the current tags.
             Order::SetPassword(name, password) => {
                 let mut body = password_body(password);
-                body["tags"] = json!(tags(&Value::from_json(&api_get(to, &["users", name], host)?)).join(","));
+                body["tags"] =
+                    json!(tags(&Value::from_json(&api_get(to, &["users", name], host)?)).join(","));
                 tell(to, "PUT", &["users", name], Some(body), host)
             }
             Order::SetTags(name, tags) => {
@@ -228,18 +288,28 @@ impl Order<'_> {
                 tell(to, "PUT", &["users", name], Some(body), host)
             }
             Order::DeleteVhost(name) => tell(to, "DELETE", &["vhosts", name], None, host),
-            Order::ClearPolicy { vhost, name } => tell(to, "DELETE", &["policies", vhost, name], None, host),
+            Order::ClearPolicy { vhost, name } => {
+                tell(to, "DELETE", &["policies", vhost, name], None, host)
+            }
             Order::DeleteUser(name) => tell(to, "DELETE", &["users", name], None, host),
-            Order::Forbid(vhost, user) => tell(to, "DELETE", &["permissions", vhost, user], None, host),
-            Order::ForbidTopic(vhost, user, exchange) => tell(to, "DELETE", &["topic-permissions", vhost, user, exchange], None, host),
+            Order::Forbid(vhost, user) => {
+                tell(to, "DELETE", &["permissions", vhost, user], None, host)
+            }
+            Order::ForbidTopic(vhost, user, exchange) => {
+                tell(to, "DELETE", &["topic-permissions", vhost, user, exchange], None, host)
+            }
         }
     }
 }
 
-/// Parses the JSON list that `rabbitmqctl` printed, skipping the warnings that newer versions of Erlang put before it.
+/// Parses the JSON list that `rabbitmqctl` printed, skipping the warnings that newer versions of
+/// Erlang put before it.
 fn parse_listing(said: &str) -> Result<Json, serde_json::Error> {
     let whole = serde_json::from_str(said);
-    let mut starts = said.match_indices('[').map(|(at, _)| at).filter(|at| *at == 0 || said.as_bytes()[at - 1] == b'\n');
+    let mut starts = said
+        .match_indices('[')
+        .map(|(at, _)| at)
+        .filter(|at| *at == 0 || said.as_bytes()[at - 1] == b'\n');
     match whole {
         Err(why) => starts.find_map(|at| serde_json::from_str(&said[at..]).ok()).ok_or(why),
         whole => whole,
@@ -251,7 +321,11 @@ fn program(node: &str, verb: &str, options: &[&str], words: &[&str]) -> Command 
     // Omit `-n` for the default, so that `rabbitmqctl` also finds a node name set in the broker's
     // configuration.
     let node: &[&str] = if node == "rabbit" { &[] } else { &["-n", node] };
-    let head = ["rabbitmqctl", "-q"].into_iter().chain(node.iter().copied()).chain([verb]).chain(options.iter().copied());
+    let head = ["rabbitmqctl", "-q"]
+        .into_iter()
+        .chain(node.iter().copied())
+        .chain([verb])
+        .chain(options.iter().copied());
     Command::new(head.chain(["--"]).chain(words.iter().copied()))
 }
 
@@ -260,7 +334,8 @@ fn with_password(command: Command, password: &str) -> Command {
     Command { stdin: Some(format!("{password}\n").into_bytes()), ..command }
 }
 
-/// Returns the password field for a user in the management API; an empty password becomes an empty hash, which means none.
+/// Returns the password field for a user in the management API; an empty password becomes an empty
+/// hash, which means none.
 fn password_body(password: &str) -> Json {
     if password.is_empty() { json!({"password_hash": ""}) } else { json!({"password": password}) }
 }
@@ -269,14 +344,19 @@ fn password_body(password: &str) -> Json {
 pub(super) fn tags(user: &Value) -> Vec<String> {
     match user.get("tags").and_then(Value::as_list) {
         Some(list) => list.iter().map(ToString::to_string).collect(),
-        None => text(user, "tags").split(',').filter(|tag| !tag.is_empty()).map(str::to_string).collect(),
+        None => text(user, "tags")
+            .split(',')
+            .filter(|tag| !tag.is_empty())
+            .map(str::to_string)
+            .collect(),
     }
 }
 
 /// Returns true if the user's hash matches this password. The hash is a four-byte salt followed by
 /// the digest of salt and password.
 fn password_matches(user: &Json, password: &str) -> bool {
-    let kept = STANDARD.decode(user["password_hash"].as_str().unwrap_or_default()).unwrap_or_default();
+    let kept =
+        STANDARD.decode(user["password_hash"].as_str().unwrap_or_default()).unwrap_or_default();
     let Some((salt, hash)) = kept.split_at_checked(4) else { return false };
     let salted = [salt, password.as_bytes()].concat();
     match user["hashing_algorithm"].as_str().unwrap_or_default() {
@@ -300,21 +380,36 @@ fn request(to: &Request, method: &str, path: &[&str], body: Option<Json>) -> Req
 fn api_get(to: &Request, path: &[&str], host: &mut Host) -> Result<Json, ModuleError> {
     let answer = host.question(&request(to, "GET", path, None))?;
     let json = serde_json::from_slice(&answer.body).unwrap_or_default();
-    if answer.status == Some(200) { Ok(json) } else { Err(host.premature(api_failure(to, answer.status, &json))) }
+    if answer.status == Some(200) {
+        Ok(json)
+    } else {
+        Err(host.premature(api_failure(to, answer.status, &json)))
+    }
 }
 
-/// Sends a request that changes something to the management API, and fails unless the status is 2xx. In a plan, sends nothing.
-fn tell(to: &Request, method: &str, path: &[&str], body: Option<Json>, host: &mut Host) -> Result<(), ModuleError> {
+/// Sends a request that changes something to the management API, and fails unless the status is
+/// 2xx. In a plan, sends nothing.
+fn tell(
+    to: &Request,
+    method: &str,
+    path: &[&str],
+    body: Option<Json>,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     match host.tell(&request(to, method, path, body))? {
-        Some(answer) if !matches!(answer.status, Some(200..=299)) => {
-            Err(api_failure(to, answer.status, &serde_json::from_slice(&answer.body).unwrap_or_default()).into())
-        }
+        Some(answer) if !matches!(answer.status, Some(200..=299)) => Err(api_failure(
+            to,
+            answer.status,
+            &serde_json::from_slice(&answer.body).unwrap_or_default(),
+        )
+        .into()),
         _ => Ok(()),
     }
 }
 
 fn api_failure(to: &Request, status: Option<u16>, json: &Json) -> Failure {
-    let words = ["reason", "error"].iter().find_map(|key| json[*key].as_str()).unwrap_or("no words");
+    let words =
+        ["reason", "error"].iter().find_map(|key| json[*key].as_str()).unwrap_or("no words");
     Failure::new(format!("the broker at {} refuses it: {} {words}", to.url, status.unwrap_or(0)))
 }
 
@@ -325,9 +420,9 @@ mod tests {
 
     #[test]
     fn users_by_the_management_interface() {
-        let hash = STANDARD.encode([&[1, 2, 3, 4][..], &Sha256::digest(b"\x01\x02\x03\x04secret")].concat());
-        let joe =
-            json!({"name": "joe", "password_hash": hash, "hashing_algorithm": "rabbit_password_hashing_sha256", "tags": ["management"]});
+        let hash = STANDARD
+            .encode([&[1, 2, 3, 4][..], &Sha256::digest(b"\x01\x02\x03\x04secret")].concat());
+        let joe = json!({"name": "joe", "password_hash": hash, "hashing_algorithm": "rabbit_password_hashing_sha256", "tags": ["management"]});
         let rights = r#"[{"user":"joe","vhost":"/","configure":"^$","write":"^$","read":"^$"}]"#;
         let (users, joe) = (json!([joe]).to_string(), joe.to_string());
         let server = Server::start(&[
@@ -346,17 +441,27 @@ mod tests {
         };
         let mut bench = Bench::new();
         assert_eq!(bench.law(&super::super::user::MODULE, args(json!({}))).1, []);
-        let planned = bench.run(false, &super::super::user::MODULE, args(json!({"password": "other"}))).changes;
+        let planned = bench
+            .run(false, &super::super::user::MODULE, args(json!({"password": "other"})))
+            .changes;
         assert_eq!(planned[0].fields[0].name, "password");
         assert!(server.seen().iter().all(|request| request.starts_with("GET ")), "a plan wrote");
         bench.run(true, &super::super::user::MODULE, args(json!({"tags": "monitoring"})));
-        let put = server.seen().into_iter().find(|request| request.starts_with("PUT /api/users/joe ")).unwrap();
-        assert!(put.contains(&hash) && put.contains(r#""tags":"monitoring""#), "a user keeps the password with other tags: {put}");
+        let put = server
+            .seen()
+            .into_iter()
+            .find(|request| request.starts_with("PUT /api/users/joe "))
+            .unwrap();
+        assert!(
+            put.contains(&hash) && put.contains(r#""tags":"monitoring""#),
+            "a user keeps the password with other tags: {put}"
+        );
     }
 
     #[test]
     fn warnings_before_a_list() {
-        for said in ["[1]\n", "Warning: the module x is [deprecated]\n[1]\n", "[warning] x\n[1]\n"] {
+        for said in ["[1]\n", "Warning: the module x is [deprecated]\n[1]\n", "[warning] x\n[1]\n"]
+        {
             assert_eq!(parse_listing(said).ok(), Some(json!([1])), "{said}");
         }
         assert!(parse_listing("Error").is_err());
@@ -378,9 +483,13 @@ mod tests {
         let mut bench = Bench::new();
         bench.run(true, &super::super::user::MODULE, args.clone()).result.expect("it works");
         let seen = server.seen();
-        let put = seen.iter().position(|request| request.starts_with("PUT ")).expect("another password");
+        let put =
+            seen.iter().position(|request| request.starts_with("PUT ")).expect("another password");
         let (old, new) = (STANDARD.encode("joe:old"), STANDARD.encode("joe:new"));
-        assert!(seen[..=put].iter().all(|request| request.contains(&old)) && seen[put + 1..].iter().all(|request| request.contains(&new)));
+        assert!(
+            seen[..=put].iter().all(|request| request.contains(&old))
+                && seen[put + 1..].iter().all(|request| request.contains(&new))
+        );
         assert!(seen.len() > put + 1, "it is looked at afterwards");
         // A login cannot remove its own administrator tag.
         let said = bench.failure(&super::super::user::MODULE, merged(args, &json!({"tags": []})));

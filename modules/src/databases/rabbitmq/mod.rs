@@ -51,7 +51,10 @@ crate::choices! { pub enum Protocol { Http = "http", Https = "https" } }
 
 /// Adds the CA file, client certificate and client key to the management API's base request, if
 /// there is one.
-fn secured(interface: Option<Request>, [authority, own, key]: [&Option<PathBuf>; 3]) -> Option<Request> {
+fn secured(
+    interface: Option<Request>,
+    [authority, own, key]: [&Option<PathBuf>; 3],
+) -> Option<Request> {
     let client_certificate = own.clone().map(|own| (own, key.clone()));
     interface.map(|request| Request { ca_path: authority.clone(), client_certificate, ..request })
 }
@@ -65,7 +68,10 @@ fn settle(
     order: Order<'_>,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    host.settle(setting, wanted, observe, |host, _| broker.tell(&[order], host).map(|()| Vec::new())).map(drop)
+    host.settle(setting, wanted, observe, |host, _| {
+        broker.tell(&[order], host).map(|()| Vec::new())
+    })
+    .map(drop)
 }
 
 /// Returns a property of a listed item as a string.
@@ -96,7 +102,11 @@ done"#;
         bench.write("api/vhosts", "HTTP/1.0 200 OK\r\n\r\n[{\"name\": \"/\", \"tracing\": false}]");
         bench.write("api/policies/%2F", "HTTP/1.0 200 OK\r\n\r\n[]");
         let folder = bench.path("");
-        let made = Command::new("sh").args(["-ec", CERTIFICATES]).current_dir(&folder).output().expect("it runs");
+        let made = Command::new("sh")
+            .args(["-ec", CERTIFICATES])
+            .current_dir(&folder)
+            .output()
+            .expect("it runs");
         assert!(made.status.success(), "{}", String::from_utf8_lossy(&made.stderr));
         let words = "s_server -accept 0 -HTTP -cert server.pem -key server.key -CAfile ca.pem -Verify 1 -verify_return_error";
         let mut server = Command::new("openssl")
@@ -106,8 +116,13 @@ done"#;
             .stderr(Stdio::null())
             .spawn()
             .expect("it runs");
-        let mut lines = BufReader::new(server.stdout.take().expect("a pipe")).lines().map_while(Result::ok);
-        let port = lines.find_map(|line| Some(line.strip_prefix("ACCEPT")?.rsplit(':').next()?.trim().to_string())).expect("it listens");
+        let mut lines =
+            BufReader::new(server.stdout.take().expect("a pipe")).lines().map_while(Result::ok);
+        let port = lines
+            .find_map(|line| {
+                Some(line.strip_prefix("ACCEPT")?.rsplit(':').next()?.trim().to_string())
+            })
+            .expect("it listens");
         // Drain the rest of the server's output.
         let listening = std::thread::spawn(move || lines.count());
         let login = json!({"login_host": "127.0.0.1", "login_port": port, "login_protocol": "https", "login_user": "admin", "login_password": "pw",
@@ -119,9 +134,11 @@ done"#;
         };
         let vhost = json!({"name": "/"});
         let well = bench.run(true, &vhost::MODULE, with(vhost.clone(), ""));
-        let policy = bench.run(true, &policy::MODULE, with(json!({"name": "none", "state": "absent"}), ""));
-        let (unknown, nobody) =
-            ["ca_cert", "client_cert"].map(|but| bench.run(true, &vhost::MODULE, with(vhost.clone(), but)).result.is_err()).into();
+        let policy =
+            bench.run(true, &policy::MODULE, with(json!({"name": "none", "state": "absent"}), ""));
+        let (unknown, nobody) = ["ca_cert", "client_cert"]
+            .map(|but| bench.run(true, &vhost::MODULE, with(vhost.clone(), but)).result.is_err())
+            .into();
         server.kill().expect("it runs");
         server.wait().expect("it ends");
         listening.join().expect("no panic");

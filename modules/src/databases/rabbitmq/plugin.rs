@@ -36,18 +36,27 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let places = match &args.prefix {
-        Some(prefix) => ["bin", "sbin"].map(|folder| format!("{prefix}/{folder}/rabbitmq-plugins")).to_vec(),
+        Some(prefix) => {
+            ["bin", "sbin"].map(|folder| format!("{prefix}/{folder}/rabbitmq-plugins")).to_vec()
+        }
         None => vec!["rabbitmq-plugins".to_string()],
     };
     let Some(program) = places.into_iter().find(|program| host.has_program(program)) else {
-        return Err(host.missing_program("rabbitmq-plugins", "install the package `rabbitmq-server`"));
+        return Err(
+            host.missing_program("rabbitmq-plugins", "install the package `rabbitmq-server`")
+        );
     };
     let there = enabled(&program, host)?;
     let (on, off): (Vec<String>, Vec<String>) = match args.state {
-        State::Disabled => (Vec::new(), args.names.iter().filter(|name| there.contains(name)).cloned().collect()),
+        State::Disabled => {
+            (Vec::new(), args.names.iter().filter(|name| there.contains(name)).cloned().collect())
+        }
         State::Enabled => {
             let others = there.iter().filter(|name| !args.new_only && !args.names.contains(name));
-            (args.names.iter().filter(|name| !there.contains(name)).cloned().collect(), others.cloned().collect())
+            (
+                args.names.iter().filter(|name| !there.contains(name)).cloned().collect(),
+                others.cloned().collect(),
+            )
         }
     };
     // Enable first, so that an unknown name fails the task before any plugin is disabled.
@@ -56,19 +65,29 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             continue;
         }
         let broker = format!("--{}", args.broker_state.word());
-        let argv = [program.as_str(), verb, &broker].into_iter().chain(names.iter().map(String::as_str));
+        let argv =
+            [program.as_str(), verb, &broker].into_iter().chain(names.iter().map(String::as_str));
         let other = if word == "enabled" { "disabled" } else { "enabled" };
-        let steps: Vec<_> = names.iter().map(|name| (name.clone(), Value::str(other), Value::str(word))).collect();
-        host.converge_together((KIND, "state"), &steps, &Command::new(argv), &format!("cannot {verb} plugins"))?;
+        let steps: Vec<_> =
+            names.iter().map(|name| (name.clone(), Value::str(other), Value::str(word))).collect();
+        host.converge_together(
+            (KIND, "state"),
+            &steps,
+            &Command::new(argv),
+            &format!("cannot {verb} plugins"),
+        )?;
     }
     Ok(Outcome::new().with("enabled", on).with("disabled", off))
 }
 
-/// Returns the explicitly enabled plugins, without their dependencies, taking earlier tasks of a plan into account.
+/// Returns the explicitly enabled plugins, without their dependencies, taking earlier tasks of a
+/// plan into account.
 fn enabled(program: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
-    let output = host.query(&Command::new([program, "list", "--silent", "--enabled", "--minimal"]))?;
+    let output =
+        host.query(&Command::new([program, "list", "--silent", "--enabled", "--minimal"]))?;
     let text = output.require("cannot list the plugins")?.text();
-    let mut names: Vec<String> = text.lines().map(str::trim).filter(|name| !name.is_empty()).map(str::to_string).collect();
+    let mut names: Vec<String> =
+        text.lines().map(str::trim).filter(|name| !name.is_empty()).map(str::to_string).collect();
     for (setting, state) in host.overlay().states_of(KIND) {
         let name = setting.trim_end_matches(" state");
         names.retain(|known| known != name);
@@ -99,11 +118,18 @@ done
         let mut bench = Bench::new();
         bench.program("sbin/rabbitmq-plugins", PLUGINS);
         bench.write("sbin/enabled", "old\n");
-        let args = |more: serde_json::Value| merged(json!({"names": "new", "prefix": "/scratch"}), &more);
-        assert_eq!(bench.law(&MODULE, args(json!({"new_only": true, "broker_state": "offline"}))).1.len(), 1);
+        let args =
+            |more: serde_json::Value| merged(json!({"names": "new", "prefix": "/scratch"}), &more);
+        assert_eq!(
+            bench.law(&MODULE, args(json!({"new_only": true, "broker_state": "offline"}))).1.len(),
+            1
+        );
         assert_eq!(bench.read("sbin/enabled").as_deref(), Some("old\nnew\n"));
         bench.law(&MODULE, args(json!({})));
         assert_eq!(bench.read("sbin/enabled").as_deref(), Some("new\n"));
-        assert_eq!(bench.read("sbin/said").as_deref(), Some("enable --offline new\ndisable --online old\n"));
+        assert_eq!(
+            bench.read("sbin/said").as_deref(),
+            Some("enable --offline new\ndisable --online old\n")
+        );
     }
 }

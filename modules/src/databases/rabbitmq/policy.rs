@@ -60,13 +60,29 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let (wanted, order) = match (args.state, &args.pattern, &args.tags) {
         (State::Absent, ..) => (Value::Null, Order::ClearPolicy { vhost, name }),
         (State::Present, Some(pattern), Some(tags)) => {
-            let (definition, apply_to, priority) = (Value::from(tags.clone()), args.apply_to.word(), args.priority.as_str());
-            let order = Order::SetPolicy { vhost, name, pattern, apply_to, priority, definition: definition.to_json() };
+            let (definition, apply_to, priority) =
+                (Value::from(tags.clone()), args.apply_to.word(), args.priority.as_str());
+            let order = Order::SetPolicy {
+                vhost,
+                name,
+                pattern,
+                apply_to,
+                priority,
+                definition: definition.to_json(),
+            };
             (policy(pattern, apply_to, priority, definition), order)
         }
-        _ => return Err(ModuleError::failed("state is present but all of the following are missing: pattern, tags")),
+        _ => {
+            return Err(ModuleError::failed(
+                "state is present but all of the following are missing: pattern, tags",
+            ));
+        }
     };
-    let setting = Setting { kind: "rabbitmq policy", name: &broker.named(&format!("{vhost} {name}")), field: "policy" };
+    let setting = Setting {
+        kind: "rabbitmq policy",
+        name: &broker.named(&format!("{vhost} {name}")),
+        field: "policy",
+    };
     settle(broker, setting, &wanted, observe, order, host)?;
     Ok(Outcome::new().with("name", name).with("state", args.state.word()))
 }
@@ -74,13 +90,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Builds the map by which the wanted and the current policy are compared.
 fn policy(pattern: &str, apply_to: &str, priority: &str, definition: Value) -> Value {
     let texts = [("pattern", pattern), ("apply_to", apply_to), ("priority", priority)];
-    Value::map(texts.map(|(key, value)| (key, Value::str(value))).into_iter().chain([("tags", definition)]))
+    Value::map(
+        texts
+            .map(|(key, value)| (key, Value::str(value)))
+            .into_iter()
+            .chain([("tags", definition)]),
+    )
 }
 
-/// Converts a policy as the broker lists it into the map that `policy` builds; its definition may be JSON within JSON.
+/// Converts a policy as the broker lists it into the map that `policy` builds; its definition may
+/// be JSON within JSON.
 fn seen(item: &Value) -> Value {
     let definition = match item.get("definition") {
-        Some(Value::Str(inner)) => serde_json::from_str(inner).map_or_else(|_| Value::str(inner), |json| Value::from_json(&json)),
+        Some(Value::Str(inner)) => serde_json::from_str(inner)
+            .map_or_else(|_| Value::str(inner), |json| Value::from_json(&json)),
         other => other.cloned().unwrap_or_default(),
     };
     policy(&text(item, "pattern"), &text(item, "apply-to"), &text(item, "priority"), definition)

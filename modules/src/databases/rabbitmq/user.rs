@@ -101,8 +101,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     host.declare(KIND, &shown_name, args.state == State::Absent);
     if args.state == State::Absent {
         if there.is_some() {
-            let change = Change::new(Action::Delete, KIND, shown_name).field("state", "present", Value::Null);
-            host.make_so(change, Value::Null, |host| broker.tell(&[Order::DeleteUser(name)], host))?;
+            let change = Change::new(Action::Delete, KIND, shown_name).field(
+                "state",
+                "present",
+                Value::Null,
+            );
+            host.make_so(change, Value::Null, |host| {
+                broker.tell(&[Order::DeleteUser(name)], host)
+            })?;
         }
         return Ok(outcome);
     }
@@ -127,9 +133,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             orders.push(Order::AddUser(name, password));
             change = change.field("state", Value::Null, "present");
         }
-        Some(_) if args.update_password == UpdatePassword::Always && (password.is_empty() || !broker.knows(name, password, host)?) => {
+        Some(_)
+            if args.update_password == UpdatePassword::Always
+                && (password.is_empty() || !broker.knows(name, password, host)?) =>
+        {
             orders.push(Order::SetPassword(name, password));
-            change = change.field("password", Value::str("(another one)").into_secret(), Value::str(password).into_secret());
+            change = change.field(
+                "password",
+                Value::str("(another one)").into_secret(),
+                Value::str(password).into_secret(),
+            );
         }
         Some(_) => {}
     }
@@ -137,8 +150,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let wanted = wanted(args, &before)?;
     let rules = |account: &Account| account.tags.contains("administrator");
     if broker.is_login(name) && rules(&before) && !rules(&wanted) {
-        let message = format!("{name}, who logs in here, would be no administrator any more, and nothing more could be done in that name");
-        return Err(Failure::new(message).hint("add `administrator` to `tags`, or log in as somebody else").into());
+        let message = format!(
+            "{name}, who logs in here, would be no administrator any more, and nothing more could be done in that name"
+        );
+        return Err(Failure::new(message)
+            .hint("add `administrator` to `tags`, or log in as somebody else")
+            .into());
     }
     for (field, old, new) in [
         ("tags", shown(&before.tags), shown(&wanted.tags)),
@@ -155,11 +172,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     host.make_so(change, shown(&wanted), |host| {
         broker.tell(&orders, host)?;
-        let renewed = orders.iter().any(|order| matches!(order, Order::SetPassword(..))) && broker.is_login(name);
+        let renewed = orders.iter().any(|order| matches!(order, Order::SetPassword(..)))
+            && broker.is_login(name);
         let now = if renewed { broker.with_password(password) } else { broker.clone() };
         match read_account(&now, name, host)? {
             Some(now) if now == wanted => Ok(()),
-            now => Err(Failure::new(format!("the user {name} did not converge: the broker has {now:?}, not {wanted:?}")).into()),
+            now => Err(Failure::new(format!(
+                "the user {name} did not converge: the broker has {now:?}, not {wanted:?}"
+            ))
+            .into()),
         }
     })?;
     Ok(outcome)
@@ -170,26 +191,45 @@ fn shown(value: &impl Serialize) -> Value {
     serde_json::to_value(value).map(|json| Value::from_json(&json)).unwrap_or_default()
 }
 
-/// Reads a user's tags, permissions and topic permissions from the broker; `None` if there is no such user.
-fn read_account(broker: &Broker, name: &str, host: &mut Host) -> Result<Option<Account>, ModuleError> {
+/// Reads a user's tags, permissions and topic permissions from the broker; `None` if there is no
+/// such user.
+fn read_account(
+    broker: &Broker,
+    name: &str,
+    host: &mut Host,
+) -> Result<Option<Account>, ModuleError> {
     let users = broker.list(Listing::Users, host)?;
     // `rabbitmqctl` and the management API use different keys for the user name.
-    let Some(user) = users.iter().find(|user| ["user", "name"].iter().any(|key| text(user, key) == name)) else { return Ok(None) };
+    let Some(user) =
+        users.iter().find(|user| ["user", "name"].iter().any(|key| text(user, key) == name))
+    else {
+        return Ok(None);
+    };
     let mut account = Account { tags: tags(user).into_iter().collect(), ..Account::default() };
     for item in broker.list(Listing::Permissions(name), host)? {
-        account.permissions.insert(text(&item, "vhost"), ["configure", "write", "read"].map(|field| text(&item, field)));
+        account.permissions.insert(
+            text(&item, "vhost"),
+            ["configure", "write", "read"].map(|field| text(&item, field)),
+        );
     }
     for item in broker.list(Listing::TopicPermissions(name), host)? {
         let exchanges = account.topics.entry(text(&item, "vhost")).or_default();
-        exchanges.insert(text(&item, "exchange"), ["write", "read"].map(|field| text(&item, field)));
+        exchanges
+            .insert(text(&item, "exchange"), ["write", "read"].map(|field| text(&item, field)));
     }
     Ok(Some(account))
 }
 
-/// Returns the account as the task wants it, keeping from `before` the permissions that the task does not replace.
+/// Returns the account as the task wants it, keeping from `before` the permissions that the task
+/// does not replace.
 fn wanted(args: &Args, before: &Account) -> Result<Account, ModuleError> {
-    let given = |map: &Map, field: &str, otherwise: &str| map.get(field).map_or_else(|| otherwise.to_string(), ToString::to_string);
-    let mut wanted = Account { tags: args.tags.iter().filter(|tag| !tag.is_empty()).cloned().collect(), ..before.clone() };
+    let given = |map: &Map, field: &str, otherwise: &str| {
+        map.get(field).map_or_else(|| otherwise.to_string(), ToString::to_string)
+    };
+    let mut wanted = Account {
+        tags: args.tags.iter().filter(|tag| !tag.is_empty()).cloned().collect(),
+        ..before.clone()
+    };
     if args.permissions.is_empty() {
         let own = [&args.configure_priv, &args.write_priv, &args.read_priv].map(Clone::clone);
         wanted.permissions.insert(args.vhost.clone(), own);
@@ -198,16 +238,24 @@ fn wanted(args: &Args, before: &Account) -> Result<Account, ModuleError> {
         for map in &args.permissions {
             let vhost = given(map, "vhost", "/");
             if wanted.permissions.contains_key(&vhost) {
-                return Err(ModuleError::failed(format!("permissions: the vhost {vhost} is there twice")));
+                return Err(ModuleError::failed(format!(
+                    "permissions: the vhost {vhost} is there twice"
+                )));
             }
-            wanted.permissions.insert(vhost, ["configure_priv", "write_priv", "read_priv"].map(|field| given(map, field, "^$")));
+            wanted.permissions.insert(
+                vhost,
+                ["configure_priv", "write_priv", "read_priv"].map(|field| given(map, field, "^$")),
+            );
         }
     }
     if !args.topic_permissions.is_empty() {
         wanted.topics.clear();
         for map in &args.topic_permissions {
             let exchanges = wanted.topics.entry(given(map, "vhost", "/")).or_default();
-            exchanges.insert(given(map, "exchange", "amq.topic"), ["write_priv", "read_priv"].map(|field| given(map, field, "^$")));
+            exchanges.insert(
+                given(map, "exchange", "amq.topic"),
+                ["write_priv", "read_priv"].map(|field| given(map, field, "^$")),
+            );
         }
     }
     Ok(wanted)
@@ -219,7 +267,8 @@ fn grants<'a>(name: &'a str, before: &'a Account, wanted: &'a Account) -> Vec<Or
     if before.tags != wanted.tags {
         orders.push(Order::SetTags(name, &wanted.tags));
     }
-    for vhost in before.permissions.keys().filter(|vhost| !wanted.permissions.contains_key(*vhost)) {
+    for vhost in before.permissions.keys().filter(|vhost| !wanted.permissions.contains_key(*vhost))
+    {
         orders.push(Order::Forbid(vhost, name));
     }
     for (vhost, rights) in &wanted.permissions {
@@ -229,7 +278,10 @@ fn grants<'a>(name: &'a str, before: &'a Account, wanted: &'a Account) -> Vec<Or
     }
     for (vhost, exchanges) in &before.topics {
         let kept = wanted.topics.get(vhost);
-        for exchange in exchanges.keys().filter(|exchange| kept.is_none_or(|kept| !kept.contains_key(*exchange))) {
+        for exchange in exchanges
+            .keys()
+            .filter(|exchange| kept.is_none_or(|kept| !kept.contains_key(*exchange)))
+        {
             orders.push(Order::ForbidTopic(vhost, name, exchange));
         }
     }

@@ -47,8 +47,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         settle(broker, setting("state"), &Value::Null, is_there, Order::DeleteVhost(name), host)?;
         return Ok(outcome);
     }
-    settle(broker, setting("state"), &Value::str("present"), is_there, Order::AddVhost(name), host)?;
-    let traces = |host: &mut Host| Ok(Value::Bool(look(host)?.is_some_and(|vhost| vhost.get("tracing").is_some_and(Value::truthy))));
+    settle(
+        broker,
+        setting("state"),
+        &Value::str("present"),
+        is_there,
+        Order::AddVhost(name),
+        host,
+    )?;
+    let traces = |host: &mut Host| {
+        Ok(Value::Bool(
+            look(host)?.is_some_and(|vhost| vhost.get("tracing").is_some_and(Value::truthy)),
+        ))
+    };
     let order = Order::Trace { vhost: name, on: args.tracing };
     settle(broker, setting("tracing"), &Value::Bool(args.tracing), traces, order, host)?;
     Ok(outcome)

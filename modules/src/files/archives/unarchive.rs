@@ -37,10 +37,11 @@ crate::arguments! {
         include: Vec<String> = Vec::new(),
         /// If true, keep existing files that are newer than those in the archive.
         keep_newer: bool = false,
-        /// Options of tar or unzip, and names of members. Supported are `--strip-components`, `--transform`, `--one-top-level`,
-        /// `--exclude`, `--add-file`, `--wildcards` and the other matching options, `--skip-old-files`,
-        /// `--keep-newer-files`, `--keep-directory-symlink`, `--no-overwrite-dir`, `--no-same-owner`, `--no-same-permissions`,
-        /// `--numeric-owner` and `--touch`; for zip, `-j`, `-n` and `-C`.
+        /// Options of tar or unzip, and names of members. Supported are `--strip-components`,
+        /// `--transform`, `--one-top-level`, `--exclude`, `--add-file`, `--wildcards` and the other
+        /// matching options, `--skip-old-files`, `--keep-newer-files`, `--keep-directory-symlink`,
+        /// `--no-overwrite-dir`, `--no-same-owner`, `--no-same-permissions`, `--numeric-owner` and
+        /// `--touch`; for zip, `-j`, `-n` and `-C`.
         extra_opts: Vec<String> = Vec::new(),
         /// If false, do not verify the server's TLS certificate (insecure).
         validate_certs: bool = true,
@@ -67,7 +68,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if let Some(path) = &args.creates
         && host.files().stat_followed(path)?.is_some()
     {
-        let mut outcome = Outcome::new().with("msg", format!("skipped, since {} exists", path.display()));
+        let mut outcome =
+            Outcome::new().with("msg", format!("skipped, since {} exists", path.display()));
         outcome.skipped = true;
         return Ok(outcome);
     }
@@ -78,27 +80,39 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let bytes = bytes(args, host)?;
     host.suppose_directory(&args.dest);
     if host.files().stat_followed(&args.dest)?.is_none_or(|stat| stat.kind != FileKind::Directory) {
-        return Err(Failure::new(format!("dest '{}' must be an existing dir", args.dest.display()))
-            .hint("make it with `file: state=directory` before")
-            .into());
+        return Err(Failure::new(format!(
+            "dest '{}' must be an existing dir",
+            args.dest.display()
+        ))
+        .hint("make it with `file: state=directory` before")
+        .into());
     }
     let mut stored_names = Vec::new();
-    let Unpacked::Archive(archive) = unpack_with_names(bytes, &what, host, &mut stored_names)? else {
+    let Unpacked::Archive(archive) = unpack_with_names(bytes, &what, host, &mut stored_names)?
+    else {
         return Err(Failure::new(format!("{what} is not an archive"))
             .hint("tar, plain or packed with gzip, xz, zstd or bzip2, and zip can be unpacked")
             .into());
     };
     let is_zip = archive.handler == "ZipArchive";
     let options = Options::parse(&args.extra_opts, is_zip, &what)?;
-    let members = selection::select_and_rename(archive.members, &stored_names, args, &options, &what)?;
+    let members =
+        selection::select_and_rename(archive.members, &stored_names, args, &options, &what)?;
     let names: Vec<Value> = members.iter().map(|member| Value::str(name(member))).collect();
     for member in members {
-        if member.kind == Kind::Directory && !is_zip && !options.keep_directory_symlinks && !options.skip_existing {
+        if member.kind == Kind::Directory
+            && !is_zip
+            && !options.keep_directory_symlinks
+            && !options.skip_existing
+        {
             remove_blocking_link(&args.dest.join(&member.path), host)?;
         }
         extract_member(args, host, member, &options)?;
     }
-    let outcome = Outcome::new().with("handler", archive.handler).with("dest", args.dest.display().to_string()).with("src", what);
+    let outcome = Outcome::new()
+        .with("handler", archive.handler)
+        .with("dest", args.dest.display().to_string())
+        .with("src", what);
     let outcome = if args.list_files { outcome.with("files", Value::list(names)) } else { outcome };
     host.describe(&args.dest, outcome)
 }
@@ -108,7 +122,8 @@ fn source(args: &Args) -> &str {
     args.src.as_deref().or(args.source_name.as_deref()).unwrap_or("the archive")
 }
 
-/// Returns the archive's content: sent by the controller, downloaded from a URL, or read from a path on the host.
+/// Returns the archive's content: sent by the controller, downloaded from a URL, or read from a
+/// path on the host.
 fn bytes(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleError> {
     if let Some(hash) = &args.blob {
         return host.content(hash);
@@ -117,18 +132,29 @@ fn bytes(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleError> {
         return Err(ModuleError::failed("`unarchive` needs the argument `src`"));
     };
     if src.contains("://") {
-        let request = Request { validate_certs: args.validate_certs, timeout: Duration::from_secs(1800), ..Request::get(src) };
+        let request = Request {
+            validate_certs: args.validate_certs,
+            timeout: Duration::from_secs(1800),
+            ..Request::get(src)
+        };
         let answer = host.fetch(&request)?;
         return match answer.status {
             None | Some(200..300) => Ok(answer.body),
             Some(status) => {
-                let message = format!("Failure downloading {}: {status} {}", without_password(src), answer.reason);
+                let message = format!(
+                    "Failure downloading {}: {status} {}",
+                    without_password(src),
+                    answer.reason
+                );
                 Err(host.premature(Failure::new(message).with("status_code", i64::from(status))))
             }
         };
     }
-    let missing =
-        || Failure::new(format!("Source '{src}' does not exist")).hint("with `remote_src: true`, `src` is a path on the host").into();
+    let missing = || {
+        Failure::new(format!("Source '{src}' does not exist"))
+            .hint("with `remote_src: true`, `src` is a path on the host")
+            .into()
+    };
     host.files().bulk(Path::new(src))?.ok_or_else(missing)
 }
 
@@ -142,15 +168,23 @@ fn name(member: &Member) -> String {
 /// target instead.
 fn remove_blocking_link(path: &Path, host: &mut Host) -> Result<(), ModuleError> {
     if host.files().stat(path)?.is_some_and(|stat| stat.kind == FileKind::Link) {
-        host.files().converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
+        host.files()
+            .converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
     }
     Ok(())
 }
 
-/// Writes one member beneath `dest` with its mode and owner, creating missing parents. Skips it if an option protects the existing file.
-fn extract_member(args: &Args, host: &mut Host, member: Member, options: &Options) -> Result<(), ModuleError> {
+/// Writes one member beneath `dest` with its mode and owner, creating missing parents. Skips it if
+/// an option protects the existing file.
+fn extract_member(
+    args: &Args,
+    host: &mut Host,
+    member: Member,
+    options: &Options,
+) -> Result<(), ModuleError> {
     let path = args.dest.join(&member.path);
-    let keeps_existing = options.skip_existing || options.keep_directory_attributes && member.kind == Kind::Directory;
+    let keeps_existing = options.skip_existing
+        || options.keep_directory_attributes && member.kind == Kind::Directory;
     if keeps_existing && host.files().stat(&path)?.is_some() {
         return host.declare_path(&path);
     }
@@ -162,14 +196,22 @@ fn extract_member(args: &Args, host: &mut Host, member: Member, options: &Option
         return host.declare_path(&path);
     }
     // Only directories follow symlinks, as a zip archive's directories may.
-    let mut desired = Desired { follow: member.kind == Kind::Directory, packed: true, ..args.desired() };
-    if let Some(owner) = member.owner.as_ref().filter(|_| !options.ignore_owner && rustix::process::geteuid().is_root()) {
+    let mut desired =
+        Desired { follow: member.kind == Kind::Directory, packed: true, ..args.desired() };
+    if let Some(owner) = member
+        .owner
+        .as_ref()
+        .filter(|_| !options.ignore_owner && rustix::process::geteuid().is_root())
+    {
         inherit_owner(host, &mut desired, owner, options.numeric_owner)?;
     }
     if !matches!(member.kind, Kind::Link(_)) {
         // A symbolic mode is applied on top of the mode in the archive.
         let stored = if options.apply_umask { member.mode & 0o755 } else { member.mode };
-        let bits = desired.mode.as_ref().map(|mode| mode.apply(stored, member.kind == Kind::Directory, 0o022));
+        let bits = desired
+            .mode
+            .as_ref()
+            .map(|mode| mode.apply(stored, member.kind == Kind::Directory, 0o022));
         desired.mode = Some(Mode::Bits(bits.unwrap_or(stored)));
     }
     desired.entry = Some(match member.kind {
@@ -191,21 +233,32 @@ fn extract_member(args: &Args, host: &mut Host, member: Member, options: &Option
     if let Some(folder) = path.parent()
         && host.files().stat_followed(folder)?.is_none()
     {
-        host.files().converge(folder, &Desired { entry: Some(Entry::Directory), mode: None, ..args.desired() })?;
+        host.files().converge(
+            folder,
+            &Desired { entry: Some(Entry::Directory), mode: None, ..args.desired() },
+        )?;
     }
     host.files().converge(&path, &desired)?;
     Ok(())
 }
 
-/// Fills in the owner and group that the task left unset from the archive: by name if the host knows it and `is_numeric` is
-/// false, else by id.
-fn inherit_owner(host: &mut Host, desired: &mut Desired, owner: &Owner, is_numeric: bool) -> Result<(), ModuleError> {
+/// Fills in the owner and group that the task left unset from the archive: by name if the host
+/// knows it and `is_numeric` is false, else by id.
+fn inherit_owner(
+    host: &mut Host,
+    desired: &mut Desired,
+    owner: &Owner,
+    is_numeric: bool,
+) -> Result<(), ModuleError> {
     if desired.owner.is_none() {
-        let known = !is_numeric && !owner.user.is_empty() && host.names().user_id(&owner.user)?.is_some();
+        let known =
+            !is_numeric && !owner.user.is_empty() && host.names().user_id(&owner.user)?.is_some();
         desired.owner = Some(if known { owner.user.clone() } else { owner.uid.to_string() });
     }
     if desired.group.is_none() {
-        let known = !is_numeric && !owner.group.is_empty() && host.names().group_id(&owner.group)?.is_some();
+        let known = !is_numeric
+            && !owner.group.is_empty()
+            && host.names().group_id(&owner.group)?.is_some();
         desired.group = Some(if known { owner.group.clone() } else { owner.gid.to_string() });
     }
     Ok(())
@@ -218,15 +271,26 @@ mod tests {
     use serde_json::json;
 
     fn archive() -> Vec<u8> {
-        tarball(&[("top/", "", 0o755), ("top/bin/", "", 0o755), ("top/bin/run", "#!", 0o755), ("top/README", "hi", 0o644)])
+        tarball(&[
+            ("top/", "", 0o755),
+            ("top/bin/", "", 0o755),
+            ("top/bin/run", "#!", 0o755),
+            ("top/README", "hi", 0o644),
+        ])
     }
 
     #[test]
     fn a_symbolic_mode_changes_that_of_the_archive() {
         let mut bench = Bench::new();
         let blob = bench.blob(&archive());
-        bench.law(&MODULE, json!({"src": "a.tar", "_blob": blob, "dest": "/scratch", "mode": "u+rwX,g-r,o="}));
-        assert_eq!(bench.tree(), ["top/ 710", "top/README 600 hi", "top/bin/ 710", "top/bin/run 710 #!"]);
+        bench.law(
+            &MODULE,
+            json!({"src": "a.tar", "_blob": blob, "dest": "/scratch", "mode": "u+rwX,g-r,o="}),
+        );
+        assert_eq!(
+            bench.tree(),
+            ["top/ 710", "top/README 600 hi", "top/bin/ 710", "top/bin/run 710 #!"]
+        );
     }
 
     #[test]
@@ -235,9 +299,15 @@ mod tests {
         let blob = bench.blob(&archive());
         let args = json!({"src": "a.tar", "_blob": blob, "dest": "/scratch", "list_files": true});
         let (outcome, changes) = bench.law(&MODULE, args.clone());
-        assert_eq!(bench.tree(), ["top/ 755", "top/README 644 hi", "top/bin/ 755", "top/bin/run 755 #!"]);
+        assert_eq!(
+            bench.tree(),
+            ["top/ 755", "top/README 644 hi", "top/bin/ 755", "top/bin/run 755 #!"]
+        );
         assert_eq!((changes.len(), returned(&outcome, "handler")), (4, "TarArchive".into()));
-        assert_eq!(returned(&outcome, "files"), "['top/', 'top/bin/', 'top/bin/run', 'top/README']");
+        assert_eq!(
+            returned(&outcome, "files"),
+            "['top/', 'top/bin/', 'top/bin/run', 'top/README']"
+        );
         bench.write("top/README", "edited");
         let (_, changes) = bench.law(&MODULE, args);
         assert_eq!(changes.len(), 1, "{changes:#?}");
@@ -253,7 +323,10 @@ mod tests {
             &MODULE,
             json!({"src": path, "remote_src": true, "dest": "/scratch/out", "extra_opts": ["--strip-components=1"], "exclude": ["bin"]}),
         );
-        assert_eq!((bench.read("out/README").as_deref(), bench.read("out/bin/run")), (Some("hi"), None));
+        assert_eq!(
+            (bench.read("out/README").as_deref(), bench.read("out/bin/run")),
+            (Some("hi"), None)
+        );
         bench.law(&MODULE, json!({"src": path, "remote_src": true, "dest": "/scratch/out", "include": ["top/bin"], "mode": "0700"}));
         assert!(bench.read("out/top/bin/run").is_some() && bench.read("out/top/README").is_none());
         assert!(
@@ -262,9 +335,18 @@ mod tests {
                 .contains("not understood")
         );
         assert!(
-            bench.failure(&MODULE, json!({"src": path, "remote_src": true, "dest": "/scratch/no"})).ends_with("must be an existing dir")
+            bench
+                .failure(&MODULE, json!({"src": path, "remote_src": true, "dest": "/scratch/no"}))
+                .ends_with("must be an existing dir")
         );
-        assert!(bench.failure(&MODULE, json!({"src": "/scratch/no", "remote_src": true, "dest": "/scratch"})).ends_with("does not exist"));
+        assert!(
+            bench
+                .failure(
+                    &MODULE,
+                    json!({"src": "/scratch/no", "remote_src": true, "dest": "/scratch"})
+                )
+                .ends_with("does not exist")
+        );
         let (outcome, _) = bench.law(&MODULE, json!({"src": "/no", "remote_src": true, "dest": "/scratch", "creates": "/scratch/out"}));
         assert!(outcome.skipped);
     }
@@ -284,21 +366,31 @@ mod tests {
         bench.write("elsewhere/x", "");
         std::os::unix::fs::symlink("elsewhere", bench.path("top")).expect("linked");
         bench.law(&MODULE, json!({"src": "a.tar", "_blob": blob, "dest": "/scratch"}));
-        assert_eq!((bench.read("top/README").as_deref(), bench.read("elsewhere/README")), (Some("hi"), None));
+        assert_eq!(
+            (bench.read("top/README").as_deref(), bench.read("elsewhere/README")),
+            (Some("hi"), None)
+        );
     }
 
     #[test]
     fn downloads_archives() {
         let server = Server::start(&[("/plain", "200 OK", "not an archive")]);
         let mut bench = Bench::new();
-        let args = json!({"src": format!("{}/plain", server.url), "dest": "/scratch", "remote_src": true});
+        let args =
+            json!({"src": format!("{}/plain", server.url), "dest": "/scratch", "remote_src": true});
         assert!(bench.failure(&MODULE, args).ends_with("is not an archive"));
     }
 
     /// Lists paths and symlink targets below a directory.
     fn listing(bench: &mut Bench, directory: &str) -> Vec<String> {
-        let find = host::Command::new(["find", &bench.path(directory).display().to_string(), "-printf", "%P %y %l\\n"]);
-        let mut lines: Vec<String> = bench.host.query(&find).unwrap().text().lines().map(String::from).collect();
+        let find = host::Command::new([
+            "find",
+            &bench.path(directory).display().to_string(),
+            "-printf",
+            "%P %y %l\\n",
+        ]);
+        let mut lines: Vec<String> =
+            bench.host.query(&find).unwrap().text().lines().map(String::from).collect();
         lines.sort();
         lines
     }
@@ -306,7 +398,13 @@ mod tests {
     #[test]
     fn extra_opts_extract_what_gnu_tar_does() {
         let mut bench = Bench::new();
-        for name in ["app-1.2/bin/app", "app-1.2/doc/a.md", "app-1.2/doc/old/B.md", "app-1.2/.git/HEAD", "app-1.2/a b+c"] {
+        for name in [
+            "app-1.2/bin/app",
+            "app-1.2/doc/a.md",
+            "app-1.2/doc/old/B.md",
+            "app-1.2/.git/HEAD",
+            "app-1.2/a b+c",
+        ] {
             bench.write(&format!("tree/{name}"), name);
         }
         std::os::unix::fs::symlink("bin/app", bench.path("tree/app-1.2/link")).unwrap();
@@ -340,13 +438,25 @@ mod tests {
             ("plain", &["*/bin/app"]),
         ];
         for (number, (archive, options)) in cases.into_iter().enumerate() {
-            let (ours, theirs, src) = (format!("ours{number}"), format!("theirs{number}"), format!("/scratch/{archive}.tar"));
-            [&ours, &theirs].iter().for_each(|directory| bench.write(&format!("{directory}/kept"), ""));
+            let (ours, theirs, src) = (
+                format!("ours{number}"),
+                format!("theirs{number}"),
+                format!("/scratch/{archive}.tar"),
+            );
+            [&ours, &theirs]
+                .iter()
+                .for_each(|directory| bench.write(&format!("{directory}/kept"), ""));
             let args = json!({"src": src, "remote_src": true, "dest": format!("/scratch/{ours}"), "extra_opts": options});
-            if tar(&mut bench, &[&["-xf", &src, "-C", &format!("/scratch/{theirs}")], options].concat()) {
+            if tar(
+                &mut bench,
+                &[&["-xf", &src, "-C", &format!("/scratch/{theirs}")], options].concat(),
+            ) {
                 bench.law(&MODULE, args);
             } else {
-                assert!(bench.failure(&MODULE, args).contains("Not found in archive"), "{options:?}");
+                assert!(
+                    bench.failure(&MODULE, args).contains("Not found in archive"),
+                    "{options:?}"
+                );
             }
             assert_eq!(listing(&mut bench, &ours), listing(&mut bench, &theirs), "{options:?}");
         }
@@ -357,7 +467,8 @@ mod tests {
         let mut bench = Bench::new();
         let blob = bench.blob(&archive());
         for option in ["--transform=s,^top,..,", "--one-top-level=../x"] {
-            let args = json!({"src": "a.tar", "_blob": blob, "dest": "/scratch", "extra_opts": [option]});
+            let args =
+                json!({"src": "a.tar", "_blob": blob, "dest": "/scratch", "extra_opts": [option]});
             assert!(bench.failure(&MODULE, args).contains("leads out"), "{option}");
         }
     }
@@ -372,7 +483,13 @@ mod tests {
         let mut bench = Bench::new();
         let blob = bench.blob(&writer.finish().unwrap().into_inner());
         bench.write("old", "mine");
-        bench.law(&MODULE, json!({"src": "a.zip", "_blob": blob, "dest": "/scratch", "extra_opts": ["-j", "-n"]}));
-        assert_eq!((bench.tree().len(), bench.read("new").as_deref(), bench.read("old").as_deref()), (2, Some(""), Some("mine")));
+        bench.law(
+            &MODULE,
+            json!({"src": "a.zip", "_blob": blob, "dest": "/scratch", "extra_opts": ["-j", "-n"]}),
+        );
+        assert_eq!(
+            (bench.tree().len(), bench.read("new").as_deref(), bench.read("old").as_deref()),
+            (2, Some(""), Some("mine"))
+        );
     }
 }

@@ -37,7 +37,10 @@ enum ItemKind {
 
 /// Returns the error for a path that escapes the copied tree.
 fn path_escape_error(path: &Path) -> ModuleError {
-    ModuleError::failed(format!("the path {:?} in a copied tree leads out of it", path.display().to_string()))
+    ModuleError::failed(format!(
+        "the path {:?} in a copied tree leads out of it",
+        path.display().to_string()
+    ))
 }
 
 impl Item {
@@ -48,7 +51,9 @@ impl Item {
         // A name that is not UTF-8 is sent as Base64 in a separate key.
         let named = |key: &str| {
             let bytes = text(&format!("{key}_bytes")).and_then(|packed| BASE64.decode(packed).ok());
-            bytes.map(|bytes| PathBuf::from(OsString::from_vec(bytes))).or_else(|| text(key).map(PathBuf::from))
+            bytes
+                .map(|bytes| PathBuf::from(OsString::from_vec(bytes)))
+                .or_else(|| text(key).map(PathBuf::from))
         };
         let path = named("path").unwrap_or_default();
         if !stays_beneath(&path) {
@@ -58,10 +63,20 @@ impl Item {
             (Some("directory"), ..) => ItemKind::Directory,
             (Some("link"), _, Some(target)) => ItemKind::Link(target),
             (_, Some(blob), _) => ItemKind::File(Content::Blob(blob.to_string())),
-            _ => return Err(ModuleError::failed(format!("the entry {} of a copied tree has no content", path.display()))),
+            _ => {
+                return Err(ModuleError::failed(format!(
+                    "the entry {} of a copied tree has no content",
+                    path.display()
+                )));
+            }
         };
-        let mode = item.get("mode").filter(|v| !matches!(v, Value::Null)).map(Mode::from_value).transpose();
-        let mode = mode.map_err(|why| ModuleError::failed(format!("`mode` in a copied tree {why}")))?;
+        let mode = item
+            .get("mode")
+            .filter(|v| !matches!(v, Value::Null))
+            .map(Mode::from_value)
+            .transpose();
+        let mode =
+            mode.map_err(|why| ModuleError::failed(format!("`mode` in a copied tree {why}")))?;
         Ok(Item { path, entry, mode, brief: None })
     }
 
@@ -80,18 +95,26 @@ impl Item {
     }
 }
 
-/// Copies a directory of the controller, described by `listing`, to `dest` and returns the task's result.
-pub(super) fn put_listed(args: &Args, host: &mut Host, listing: &Listing) -> Result<Outcome, ModuleError> {
+/// Copies a directory of the controller, described by `listing`, to `dest` and returns the task's
+/// result.
+pub(super) fn put_listed(
+    args: &Args,
+    host: &mut Host,
+    listing: &Listing,
+) -> Result<Outcome, ModuleError> {
     host.files().converge(&args.dest, &directories(args))?;
     host.pass_through(|host| put_each(args, host, listing))?;
     // For a directory with a single file, Ansible returns that file's attributes if it was written.
-    let mut files = listing.entries().flatten().filter(|listed| matches!(listed.kind, ListedKind::File { .. }));
-    let only = files.next().filter(|_| files.next().is_none()).map(|file| args.dest.join(&file.path));
+    let mut files =
+        listing.entries().flatten().filter(|listed| matches!(listed.kind, ListedKind::File { .. }));
+    let only =
+        files.next().filter(|_| files.next().is_none()).map(|file| args.dest.join(&file.path));
     let written = only.filter(|_| host.changed()).unwrap_or_else(|| args.dest.clone());
     copy_outcome(args, host, &written)
 }
 
-/// Copies every entry of the listing. Beyond `SHOWN_FILES` or `SHOWN_BYTES`, changes may show a digest instead of the content.
+/// Copies every entry of the listing. Beyond `SHOWN_FILES` or `SHOWN_BYTES`, changes may show a
+/// digest instead of the content.
 fn put_each(args: &Args, host: &mut Host, listing: &Listing) -> Result<(), ModuleError> {
     let (mut entries, mut files, mut bytes) = (listing.entries(), 0, 0);
     loop {
@@ -105,7 +128,8 @@ fn put_each(args: &Args, host: &mut Host, listing: &Listing) -> Result<(), Modul
             (files, bytes) = (files + 1, bytes + size);
             // Diffs of existing files matter most, so show them unless there are very many changes.
             let is_told = || host.count_changes() < SHOWN_FILES;
-            let is_brief = is_far && (!is_told() || host.files().stat(&args.dest.join(&item.path))?.is_none());
+            let is_brief =
+                is_far && (!is_told() || host.files().stat(&args.dest.join(&item.path))?.is_none());
             item.brief = is_brief.then_some(size);
             host.read_along(listing, left);
         }
@@ -116,7 +140,12 @@ fn put_each(args: &Args, host: &mut Host, listing: &Listing) -> Result<(), Modul
 }
 
 /// Creates `dest`, copies all `items` into it and returns the task's result.
-pub(super) fn put_all(args: &Args, host: &mut Host, dest: &Path, items: Vec<Item>) -> Result<Outcome, ModuleError> {
+pub(super) fn put_all(
+    args: &Args,
+    host: &mut Host,
+    dest: &Path,
+    items: Vec<Item>,
+) -> Result<Outcome, ModuleError> {
     host.files().converge(dest, &directories(args))?;
     host.pass_through(|host| {
         items.into_iter().try_for_each(|item| {
@@ -130,10 +159,14 @@ pub(super) fn put_all(args: &Args, host: &mut Host, dest: &Path, items: Vec<Item
 
 /// Builds the task's result: `dest`, `src` and the file attributes of `dest`.
 fn copy_outcome(args: &Args, host: &mut Host, dest: &Path) -> Result<Outcome, ModuleError> {
-    host.describe(dest, Outcome::new().with("dest", dest.display().to_string()).with("src", args.src.clone()))
+    host.describe(
+        dest,
+        Outcome::new().with("dest", dest.display().to_string()).with("src", args.src.clone()),
+    )
 }
 
-/// Creates or updates one directory, symlink or file beneath `dest`. Without `force`, an existing one is left alone.
+/// Creates or updates one directory, symlink or file beneath `dest`. Without `force`, an existing
+/// one is left alone.
 fn put(args: &Args, host: &mut Host, dest: &Path, item: Item) -> Result<(), ModuleError> {
     let path = dest.join(&item.path);
     if !args.force && host.files().stat(&path)?.is_some() {
@@ -145,7 +178,8 @@ fn put(args: &Args, host: &mut Host, dest: &Path, item: Item) -> Result<(), Modu
         ItemKind::Link(target) => {
             let given = attributes(args, None);
             let entry = Some(Entry::Link(target));
-            let desired = Desired { entry, mode: None, follow: given.follow && !args.remote_src, ..given };
+            let desired =
+                Desired { entry, mode: None, follow: given.follow && !args.remote_src, ..given };
             return host.files().converge(&path, &desired).map(|_| ());
         }
         ItemKind::File(content) => content,
@@ -158,13 +192,23 @@ fn put(args: &Args, host: &mut Host, dest: &Path, item: Item) -> Result<(), Modu
     host.edit(&path, content, desired, args.backup, args.validate.as_deref()).map(|_| ())
 }
 
-/// Appends all directories, symlinks and files under `base/beneath` to `items`, recursively, with paths relative to `base`.
-pub(super) fn walk(host: &mut Host, base: &Path, beneath: &Path, follow: bool, items: &mut Vec<Item>) -> Result<(), ModuleError> {
+/// Appends all directories, symlinks and files under `base/beneath` to `items`, recursively, with
+/// paths relative to `base`.
+pub(super) fn walk(
+    host: &mut Host,
+    base: &Path,
+    beneath: &Path,
+    follow: bool,
+    items: &mut Vec<Item>,
+) -> Result<(), ModuleError> {
     for name in host.files().names(&base.join(beneath))?.unwrap_or_default() {
         let relative = beneath.join(name);
         let path = base.join(&relative);
         let stat = if follow { host.files().stat_followed(&path)? } else { None };
-        let Some(stat) = stat.map_or_else(|| host.files().stat(&path), |stat| Ok(Some(stat)))? else { continue };
+        let Some(stat) = stat.map_or_else(|| host.files().stat(&path), |stat| Ok(Some(stat)))?
+        else {
+            continue;
+        };
         let mode = Some(Mode::Bits(host.files().plain_mode(&path, &stat)?));
         let entry = match stat.kind {
             FileKind::Directory => ItemKind::Directory,

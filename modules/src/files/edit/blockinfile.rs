@@ -62,7 +62,9 @@ crate::module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.insertbefore.is_some() && args.insertafter.is_some() {
-        return Err(ModuleError::failed("parameters are mutually exclusive: insertbefore|insertafter"));
+        return Err(ModuleError::failed(
+            "parameters are mutually exclusive: insertbefore|insertafter",
+        ));
     }
     let path = host.resolve(&args.path)?;
     // Decode the whole file, because line endings and markers have different bytes in UTF-16 and
@@ -71,7 +73,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let before = stored.text.clone();
     if before.is_none() {
         if args.state == State::Absent {
-            return Ok(Outcome::new().with("msg", format!("File {} not present", args.path.display())));
+            return Ok(
+                Outcome::new().with("msg", format!("File {} not present", args.path.display()))
+            );
         }
         if !args.create {
             return Err(Failure::new(format!("Path {} does not exist !", args.path.display()))
@@ -82,10 +86,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         parents(host, &path)?;
     }
     if args.state == State::Absent || args.block.is_empty() {
-        host.in_words(|| format!("without the block between {:?} and its end", args.marker.replace("{mark}", &args.marker_begin)));
+        host.in_words(|| {
+            format!(
+                "without the block between {:?} and its end",
+                args.marker.replace("{mark}", &args.marker_begin)
+            )
+        });
     }
     let after = apply_block(args, before.as_deref().unwrap_or_default())?;
-    if args.state == State::Present && !args.block.is_empty() && host::files::encoding::is_utf8(&args.encoding) {
+    if args.state == State::Present
+        && !args.block.is_empty()
+        && host::files::encoding::is_utf8(&args.encoding)
+    {
         let marker = |mark: &str| bare(&args.marker).replace("{mark}", bare(mark));
         host.declare_part(
             &path,
@@ -100,24 +112,37 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         _ => "Block inserted",
     };
     let content = stored.bytes(&after, host)?;
-    let kept = host.edit(&path, Content::of(content), args.desired(), args.backup, args.validate.as_deref())?;
+    let kept = host.edit(
+        &path,
+        Content::of(content),
+        args.desired(),
+        args.backup,
+        args.validate.as_deref(),
+    )?;
     let outcome = Outcome::new().with("msg", host.with_attributes(message.to_string()));
     Ok(host.with_copy(outcome, kept))
 }
 
-/// Returns the text with the marked block inserted or replaced, or removed if it is empty or `state` is `absent`.
+/// Returns the text with the marked block inserted or replaced, or removed if it is empty or
+/// `state` is `absent`.
 fn apply_block(args: &Args, before: &str) -> Result<String, ModuleError> {
     let mut lines = split(before);
     let marker = one(&args.marker)?;
     let marker = |mark: &str| Ok::<_, ModuleError>(marker.replace("{mark}", one(mark)?));
     let (begin, end) = (marker(&args.marker_begin)?, marker(&args.marker_end)?);
     let own: Vec<&str> = args.block.split_inclusive('\n').map(bare).collect();
-    if args.state == State::Absent && !before.split_inclusive('\n').map(bare).any(|line| line == begin || line == end) {
+    if args.state == State::Absent
+        && !before.split_inclusive('\n').map(bare).any(|line| line == begin || line == end)
+    {
         return Ok(before.to_owned());
     }
     if begin == end || own.iter().any(|line| *line == begin || *line == end) {
-        let failure = Failure::new("the block could not be found again: its markers are alike, or stand within it");
-        return Err(failure.hint("`marker` needs `{mark}` in it, and no line of `block` may be a marker").into());
+        let failure = Failure::new(
+            "the block could not be found again: its markers are alike, or stand within it",
+        );
+        return Err(failure
+            .hint("`marker` needs `{mark}` in it, and no line of `block` may be a marker")
+            .into());
     }
     let break_of = end_of(if before.contains('\n') { before } else { &args.block });
     let present = args.state == State::Present;
@@ -125,7 +150,9 @@ fn apply_block(args: &Args, before: &str) -> Result<String, ModuleError> {
         true => {
             // Preserve CR LF endings that the task's own block has.
             let written = args.block.split_inclusive('\n');
-            let ended = written.map(|line| format!("{}{}", bare(line), if line.ends_with("\r\n") { "\r\n" } else { break_of }));
+            let ended = written.map(|line| {
+                format!("{}{}", bare(line), if line.ends_with("\r\n") { "\r\n" } else { break_of })
+            });
             let marker = |text: &str| format!("{text}{break_of}");
             std::iter::once(marker(&begin)).chain(ended).chain([marker(&end)]).collect()
         }
@@ -155,7 +182,8 @@ fn apply_block(args: &Args, before: &str) -> Result<String, ModuleError> {
     Ok(lines.concat())
 }
 
-/// Returns the line indices of the begin and end markers of the last block. Markers in reverse order form no block.
+/// Returns the line indices of the begin and end markers of the last block. Markers in reverse
+/// order form no block.
 fn find_block(lines: &[String], begin: &str, end: &str) -> Option<(usize, usize)> {
     let last = lines.iter().rposition(|line| bare(line) == end)?;
     let first = lines[..last].iter().rposition(|line| bare(line) == begin)?;
@@ -163,7 +191,8 @@ fn find_block(lines: &[String], begin: &str, end: &str) -> Option<(usize, usize)
     Some((first, first + next))
 }
 
-/// Returns the line index at which a new block goes, by `insertafter` or `insertbefore`; the end if nothing matches.
+/// Returns the line index at which a new block goes, by `insertafter` or `insertbefore`; the end if
+/// nothing matches.
 fn insertion_index(args: &Args, text: &str, lines: &[String]) -> Result<usize, ModuleError> {
     let (source, after) = match (&args.insertafter, &args.insertbefore) {
         (Some(after), _) if after != "EOF" => (after, true),
@@ -172,10 +201,9 @@ fn insertion_index(args: &Args, text: &str, lines: &[String]) -> Result<usize, M
         _ => return Ok(lines.len()),
     };
     let pattern = Pattern::new(source, Flags::default()).map_err(ModuleError::failed)?;
-    let whole = source
-        .strip_prefix("(?")
-        .and_then(|rest| rest.split_once(')'))
-        .is_some_and(|(flags, _)| flags.contains('m') && flags.chars().all(|c| c.is_ascii_alphabetic()));
+    let whole = source.strip_prefix("(?").and_then(|rest| rest.split_once(')')).is_some_and(
+        |(flags, _)| flags.contains('m') && flags.chars().all(|c| c.is_ascii_alphabetic()),
+    );
     let matched = if whole {
         // A pattern with the flag `m` may span lines, so it is matched against the whole text.
         let range = pattern.search(text).and_then(|captures| captures.get(0)).map(|m| m.range());
@@ -198,11 +226,31 @@ mod tests {
         for (before, args, after, message) in [
             ("a\n", json!({"block": "x"}), format!("a\n{block}"), "Block inserted"),
             ("a", json!({"block": "x\n"}), format!("a\n{block}"), "Block inserted"),
-            ("a\nb\n", json!({"block": "x", "insertafter": "a"}), format!("a\n{block}b\n"), "Block inserted"),
-            ("a\nb\na\n", json!({"block": "x", "insertbefore": "a"}), format!("a\nb\n{block}a\n"), "Block inserted"),
-            ("a\n", json!({"block": "x", "insertbefore": "BOF"}), format!("{block}a\n"), "Block inserted"),
+            (
+                "a\nb\n",
+                json!({"block": "x", "insertafter": "a"}),
+                format!("a\n{block}b\n"),
+                "Block inserted",
+            ),
+            (
+                "a\nb\na\n",
+                json!({"block": "x", "insertbefore": "a"}),
+                format!("a\nb\n{block}a\n"),
+                "Block inserted",
+            ),
+            (
+                "a\n",
+                json!({"block": "x", "insertbefore": "BOF"}),
+                format!("{block}a\n"),
+                "Block inserted",
+            ),
             (&format!("a\n{block}b\n"), json!({"block": ""}), "a\nb\n".into(), "Block removed"),
-            (&format!("a\n{block}b\n"), json!({"state": "absent", "block": "x"}), "a\nb\n".into(), "Block removed"),
+            (
+                &format!("a\n{block}b\n"),
+                json!({"state": "absent", "block": "x"}),
+                "a\nb\n".into(),
+                "Block removed",
+            ),
             (&format!("{block}b\n"), json!({"block": "x"}), format!("{block}b\n"), ""),
             (&block.replace('x', "y"), json!({"block": "x"}), block.to_string(), "Block inserted"),
             (
@@ -211,11 +259,31 @@ mod tests {
                 format!("a\n\n{block}\nb\n"),
                 "Block inserted",
             ),
-            (&block.replace('\n', "\r\n"), json!({"block": "y\nz"}), block.replace('x', "y\nz").replace('\n', "\r\n"), "Block inserted"),
+            (
+                &block.replace('\n', "\r\n"),
+                json!({"block": "y\nz"}),
+                block.replace('x', "y\nz").replace('\n', "\r\n"),
+                "Block inserted",
+            ),
             (&block.replace('\n', "\r\n"), json!({"block": "x"}), block.replace('\n', "\r\n"), ""),
-            (&block.replace('x', "y"), json!({"block": "x\r\n"}), block.replace("x\n", "x\r\n"), "Block inserted"),
-            (&format!("a\n{}", block.trim_end()), json!({"block": "y"}), format!("a\n{}", block.replace('x', "y")), "Block inserted"),
-            (&format!("a\n{}", block.trim_end()), json!({"state": "absent"}), "a\n".into(), "Block removed"),
+            (
+                &block.replace('x', "y"),
+                json!({"block": "x\r\n"}),
+                block.replace("x\n", "x\r\n"),
+                "Block inserted",
+            ),
+            (
+                &format!("a\n{}", block.trim_end()),
+                json!({"block": "y"}),
+                format!("a\n{}", block.replace('x', "y")),
+                "Block inserted",
+            ),
+            (
+                &format!("a\n{}", block.trim_end()),
+                json!({"state": "absent"}),
+                "a\n".into(),
+                "Block removed",
+            ),
             ("a", json!({"state": "absent"}), "a".into(), ""),
             (
                 "# END ANSIBLE MANAGED BLOCK\nb\n# BEGIN ANSIBLE MANAGED BLOCK\n",
@@ -235,7 +303,11 @@ mod tests {
             let mut given = args.clone();
             given["path"] = "/scratch/f".into();
             let (outcome, _) = bench.law(&MODULE, given);
-            assert_eq!((bench.read("f").unwrap(), returned(&outcome, "msg")), (after, message.to_string()), "{before:?} {args}");
+            assert_eq!(
+                (bench.read("f").unwrap(), returned(&outcome, "msg")),
+                (after, message.to_string()),
+                "{before:?} {args}"
+            );
         }
     }
 
@@ -247,11 +319,18 @@ mod tests {
         assert_eq!(std::fs::read(bench.path("f")).unwrap(), b"caf\xe9\n# BEGIN\nth\xe9\n# END\n");
         // Both raw bytes and the private-use characters that represent them are preserved.
         let block = protocol::byte_text::lossless(b"\xe9 \xf4\x8f\xbf\xa9");
-        bench.law(&MODULE, json!({"path": "/scratch/h", "create": true, "block": block, "marker": "# {mark}"}));
-        assert_eq!(std::fs::read(bench.path("h")).unwrap(), b"# BEGIN\n\xe9 \xf4\x8f\xbf\xa9\n# END\n");
-        for (encoding, expected) in
-            [("cp273", &b"\x7b\x40\xc2\xc5\xc7\xc9\xd5\x25\x81\x25\x7b\x40\xc5\xd5\xc4\x25"[..]), ("utf-16-be", b"\0#")]
-        {
+        bench.law(
+            &MODULE,
+            json!({"path": "/scratch/h", "create": true, "block": block, "marker": "# {mark}"}),
+        );
+        assert_eq!(
+            std::fs::read(bench.path("h")).unwrap(),
+            b"# BEGIN\n\xe9 \xf4\x8f\xbf\xa9\n# END\n"
+        );
+        for (encoding, expected) in [
+            ("cp273", &b"\x7b\x40\xc2\xc5\xc7\xc9\xd5\x25\x81\x25\x7b\x40\xc5\xd5\xc4\x25"[..]),
+            ("utf-16-be", b"\0#"),
+        ] {
             let args = json!({"path": "/scratch/g", "create": true, "block": "a", "encoding": encoding, "marker": "# {mark}"});
             bench.law(&MODULE, args);
             assert!(std::fs::read(bench.path("g")).unwrap().starts_with(expected), "{encoding}");
@@ -269,7 +348,10 @@ mod tests {
             json!({"block": "x\n# END ANSIBLE MANAGED BLOCK\ny"}),
             json!({"marker": "# {mark}\n#"}),
         ] {
-            bench.failure(&MODULE, crate::tests::bench::merged(json!({"path": "/scratch/f", "block": "x"}), &more));
+            bench.failure(
+                &MODULE,
+                crate::tests::bench::merged(json!({"path": "/scratch/f", "block": "x"}), &more),
+            );
             assert_eq!(bench.read("f").as_deref(), Some("a\n"), "{more}");
         }
     }
@@ -277,10 +359,16 @@ mod tests {
     #[test]
     fn makes_files_only_if_asked() {
         let mut bench = Bench::new();
-        assert!(bench.failure(&MODULE, json!({"path": "/scratch/f", "block": "x"})).ends_with("does not exist !"));
-        let (outcome, _) = bench.law(&MODULE, json!({"path": "/scratch/f", "block": "x", "create": true}));
+        assert!(
+            bench
+                .failure(&MODULE, json!({"path": "/scratch/f", "block": "x"}))
+                .ends_with("does not exist !")
+        );
+        let (outcome, _) =
+            bench.law(&MODULE, json!({"path": "/scratch/f", "block": "x", "create": true}));
         assert_eq!(returned(&outcome, "msg"), "File created");
-        let (outcome, changes) = bench.law(&MODULE, json!({"path": "/scratch/no", "state": "absent"}));
+        let (outcome, changes) =
+            bench.law(&MODULE, json!({"path": "/scratch/no", "state": "absent"}));
         assert!(returned(&outcome, "msg").ends_with("not present") && changes.is_empty());
     }
 }

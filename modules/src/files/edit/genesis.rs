@@ -68,7 +68,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
 }
 
-/// Returns where this node's original genesis is saved: `own_copy`, or the file's path with `.own` appended.
+/// Returns where this node's original genesis is saved: `own_copy`, or the file's path with `.own`
+/// appended.
 fn own_copy_path(args: &Args) -> PathBuf {
     args.own_copy.clone().unwrap_or_else(|| {
         let mut name = args.path.clone().into_os_string();
@@ -96,7 +97,8 @@ fn own(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             }
         },
     };
-    let parsed: Json = serde_json::from_slice(&text).map_err(|e| ModuleError::failed(format!("{} is not JSON: {e}", from.display())))?;
+    let parsed: Json = serde_json::from_slice(&text)
+        .map_err(|e| ModuleError::failed(format!("{} is not JSON: {e}", from.display())))?;
     // Also return the text, because numbers wider than 64 bits do not survive parsing.
     let own_text = String::from_utf8_lossy(&text).into_owned();
     let desired = Desired { entry: Some(Entry::File(Content::of(text))), ..args.desired() };
@@ -108,7 +110,8 @@ fn own(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .with("own_copy", aside.display().to_string()))
 }
 
-/// Implements `state: merged`: merges all `parts`, saves this node's original, and writes the genesis file.
+/// Implements `state: merged`: merges all `parts`, saves this node's original, and writes the
+/// genesis file.
 fn merged(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let parts = args.parts.as_deref().unwrap_or_default();
     if parts.is_empty() {
@@ -119,12 +122,16 @@ fn merged(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if let Some(what) = parts.iter().find_map(Value::first_unknown) {
         return Err(ModuleError::Unknown(what.to_string()));
     }
-    let parts = parts.iter().enumerate().map(|(i, part)| parse(part, i)).collect::<Result<Vec<_>, _>>()?;
+    let parts =
+        parts.iter().enumerate().map(|(i, part)| parse(part, i)).collect::<Result<Vec<_>, _>>()?;
     let (genesis, counts) = merge_parts(args, parts)?;
     let mut text = pretty_json(&genesis, args.indent)?;
     text.push('\n');
     save_original(args, host, &text)?;
-    let desired = Desired { entry: Some(Entry::File(Content::of(text.clone().into_bytes()))), ..args.desired() };
+    let desired = Desired {
+        entry: Some(Entry::File(Content::of(text.clone().into_bytes()))),
+        ..args.desired()
+    };
     host.files().converge(&args.path, &desired)?;
     let counts = Value::map(counts.into_iter().map(|(path, count)| (path, Value::from(count))));
     let outcome = Outcome::new()
@@ -149,18 +156,23 @@ fn save_original(args: &Args, host: &mut Host, merged: &str) -> Result<(), Modul
     }
 }
 
-/// Converts one item of `parts`, JSON text or a dictionary, into a JSON object. `number` is its index, for errors.
+/// Converts one item of `parts`, JSON text or a dictionary, into a JSON object. `number` is its
+/// index, for errors.
 fn parse(part: &Value, number: usize) -> Result<Json, ModuleError> {
     let json = match part.as_str() {
-        Some(text) => {
-            serde_json::from_str(text).map_err(|e| ModuleError::failed(format!("part {} of `parts` is not JSON: {e}", number + 1)))?
-        }
+        Some(text) => serde_json::from_str(text).map_err(|e| {
+            ModuleError::failed(format!("part {} of `parts` is not JSON: {e}", number + 1))
+        })?,
         None => part.revealed().to_json(),
     };
     if json.is_object() {
         return Ok(json);
     }
-    Err(ModuleError::failed(format!("part {} of `parts` must be a genesis, which is a dictionary, not a {}", number + 1, part.type_name())))
+    Err(ModuleError::failed(format!(
+        "part {} of `parts` must be a genesis, which is a dictionary, not a {}",
+        number + 1,
+        part.type_name()
+    )))
 }
 
 /// Looks up a dotted path in JSON; numbers index arrays.
@@ -177,7 +189,8 @@ fn expand_wildcards(json: &Json, path: &str) -> Vec<String> {
         return vec![path.to_string()];
     };
     let count = at(json, list).and_then(Json::as_array).map_or(0, Vec::len);
-    let paths = (0..count).flat_map(|number| expand_wildcards(json, &format!("{list}.{number}{rest}")));
+    let paths =
+        (0..count).flat_map(|number| expand_wildcards(json, &format!("{list}.{number}{rest}")));
     paths.filter(|path| at(json, path).is_some()).collect()
 }
 
@@ -204,13 +217,26 @@ fn put(json: &mut Json, path: &str, value: Json) -> Result<(), ModuleError> {
     Ok(())
 }
 
-/// Returns the items of the list or dictionary at `path`, each with its identity or name; `None` if the path is missing or null.
-fn members(part: &Json, path: &str, key: Option<&str>) -> Result<Option<Vec<(String, Json)>>, ModuleError> {
+/// Returns the items of the list or dictionary at `path`, each with its identity or name; `None` if
+/// the path is missing or null.
+fn members(
+    part: &Json,
+    path: &str,
+    key: Option<&str>,
+) -> Result<Option<Vec<(String, Json)>>, ModuleError> {
     match at(part, path) {
-        Some(Json::Array(items)) => items.iter().map(|item| Ok((identity(item, key)?, item.clone()))).collect::<Result<_, _>>().map(Some),
-        Some(Json::Object(names)) => Ok(Some(names.iter().map(|(name, value)| (name.clone(), value.clone())).collect())),
+        Some(Json::Array(items)) => items
+            .iter()
+            .map(|item| Ok((identity(item, key)?, item.clone())))
+            .collect::<Result<_, _>>()
+            .map(Some),
+        Some(Json::Object(names)) => {
+            Ok(Some(names.iter().map(|(name, value)| (name.clone(), value.clone())).collect()))
+        }
         Some(Json::Null) | None => Ok(None),
-        Some(_) => Err(ModuleError::failed(format!("`{path}` is to be merged, but is not a list or a dictionary in every part"))),
+        Some(_) => Err(ModuleError::failed(format!(
+            "`{path}` is to be merged, but is not a list or a dictionary in every part"
+        ))),
     }
 }
 
@@ -230,11 +256,16 @@ fn identity(item: &Json, key: Option<&str>) -> Result<String, ModuleError> {
 fn canonical(json: &Json) -> String {
     match json {
         Json::Object(map) => {
-            let mut pairs: Vec<_> = map.iter().map(|(k, v)| format!("{}:{}", Json::from(k.as_str()), canonical(v))).collect();
+            let mut pairs: Vec<_> = map
+                .iter()
+                .map(|(k, v)| format!("{}:{}", Json::from(k.as_str()), canonical(v)))
+                .collect();
             pairs.sort();
             format!("{{{}}}", pairs.join(","))
         }
-        Json::Array(items) => format!("[{}]", items.iter().map(canonical).collect::<Vec<_>>().join(",")),
+        Json::Array(items) => {
+            format!("[{}]", items.iter().map(canonical).collect::<Vec<_>>().join(","))
+        }
         json => json.to_string(),
     }
 }
@@ -246,7 +277,10 @@ fn canonical(json: &Json) -> String {
 fn merge_parts(args: &Args, parts: Vec<Json>) -> Result<(Json, Vec<(String, usize)>), ModuleError> {
     let key = args.key.as_deref();
     let mut merge: Vec<String> = Vec::new();
-    for path in parts.iter().flat_map(|part| args.merge.iter().flat_map(|path| expand_wildcards(part, path))) {
+    for path in parts
+        .iter()
+        .flat_map(|part| args.merge.iter().flat_map(|path| expand_wildcards(part, path)))
+    {
         if !merge.contains(&path) {
             merge.push(path);
         }
@@ -255,7 +289,9 @@ fn merge_parts(args: &Args, parts: Vec<Json>) -> Result<(Json, Vec<(String, usiz
     for part in parts {
         let mut rank = Vec::new();
         for path in &merge {
-            rank.extend(members(&part, path, key)?.into_iter().flatten().map(|(identity, _)| identity));
+            rank.extend(
+                members(&part, path, key)?.into_iter().flatten().map(|(identity, _)| identity),
+            );
         }
         rank.sort();
         // Sort parts with empty lists last, so that they do not supply the rest of the genesis.
@@ -269,7 +305,9 @@ fn merge_parts(args: &Args, parts: Vec<Json>) -> Result<(Json, Vec<(String, usiz
         let kinds = parts.iter().filter_map(|part| at(part, path)).filter(|there| !there.is_null());
         let named = kinds.clone().any(Json::is_object);
         if named && kinds.clone().any(Json::is_array) {
-            return Err(ModuleError::failed(format!("`{path}` is to be merged, but is a list in some parts and a dictionary in others")));
+            return Err(ModuleError::failed(format!(
+                "`{path}` is to be merged, but is a list in some parts and a dictionary in others"
+            )));
         }
         let mut items = BTreeMap::new();
         for part in &parts {
@@ -281,7 +319,11 @@ fn merge_parts(args: &Args, parts: Vec<Json>) -> Result<(Json, Vec<(String, usiz
             continue;
         }
         counts.push((path.clone(), items.len()));
-        let joined = if named { Json::Object(items.into_iter().collect()) } else { items.into_values().collect() };
+        let joined = if named {
+            Json::Object(items.into_iter().collect())
+        } else {
+            items.into_values().collect()
+        };
         put(&mut genesis, path, joined)?;
     }
     for (path, value) in &args.set {
@@ -296,8 +338,10 @@ fn pretty_json(json: &Json, indent: u64) -> Result<String, ModuleError> {
     let mut out = Vec::new();
     let formatter = serde_json::ser::PrettyFormatter::with_indent(spaces.as_bytes());
     let mut serializer = serde_json::Serializer::with_formatter(&mut out, formatter);
-    serde::Serialize::serialize(json, &mut serializer).map_err(|e| ModuleError::failed(format!("the genesis cannot be written: {e}")))?;
-    String::from_utf8(out).map_err(|e| ModuleError::failed(format!("the genesis cannot be written: {e}")))
+    serde::Serialize::serialize(json, &mut serializer)
+        .map_err(|e| ModuleError::failed(format!("the genesis cannot be written: {e}")))?;
+    String::from_utf8(out)
+        .map_err(|e| ModuleError::failed(format!("the genesis cannot be written: {e}")))
 }
 
 #[cfg(test)]
@@ -326,24 +370,57 @@ mod tests {
         assert_eq!(bench.read("2").unwrap().matches("\"value\"").count(), 4);
         std::os::unix::fs::symlink("1", bench.path("link")).expect("made");
         bench.law(&MODULE, args(&["a", "b"], "/scratch/link"));
-        assert_eq!((bench.read("1").unwrap().matches("\"value\"").count(), bench.path("link").is_symlink()), (2, true));
+        assert_eq!(
+            (
+                bench.read("1").unwrap().matches("\"value\"").count(),
+                bench.path("link").is_symlink()
+            ),
+            (2, true)
+        );
     }
 
     #[test]
     fn keeps_the_own_part_aside_once() {
         let mut bench = Bench::new();
         let own = json!({"path": "/scratch/g", "state": "own"});
-        assert!(bench.failure(&MODULE, own.clone()).contains("does not exist, and nothing is kept aside"));
+        assert!(
+            bench
+                .failure(&MODULE, own.clone())
+                .contains("does not exist, and nothing is kept aside")
+        );
         let generated = part("a").to_string();
         bench.write("g", &generated);
         let (outcome, changes) = bench.law(&MODULE, own.clone());
-        assert_eq!((changes.len(), outcome.returns.get("own").unwrap().get("chain_id")), (1, Some(&Value::str("default"))));
-        bench.law(&MODULE, json!({"path": "/scratch/g", "parts": [part("a"), part("b").to_string()]}));
+        assert_eq!(
+            (changes.len(), outcome.returns.get("own").unwrap().get("chain_id")),
+            (1, Some(&Value::str("default")))
+        );
+        bench.law(
+            &MODULE,
+            json!({"path": "/scratch/g", "parts": [part("a"), part("b").to_string()]}),
+        );
         let (outcome, changes) = bench.law(&MODULE, own);
-        assert_eq!((changes.len(), outcome.returns.get("own").unwrap().get("validators").unwrap().as_list().unwrap().len()), (0, 1));
+        assert_eq!(
+            (
+                changes.len(),
+                outcome
+                    .returns
+                    .get("own")
+                    .unwrap()
+                    .get("validators")
+                    .unwrap()
+                    .as_list()
+                    .unwrap()
+                    .len()
+            ),
+            (0, 1)
+        );
         assert_eq!(bench.read("g.own"), Some(generated.clone()));
         bench.write("h", &generated);
-        bench.law(&MODULE, json!({"path": "/scratch/h", "state": "own", "own_copy": "/scratch/mine"}));
+        bench.law(
+            &MODULE,
+            json!({"path": "/scratch/h", "state": "own", "own_copy": "/scratch/mine"}),
+        );
         assert_eq!((bench.read("mine"), bench.read("h.own")), (Some(generated), None));
     }
 
@@ -356,7 +433,10 @@ mod tests {
             json!({"path": "/scratch/g", "parts": [part(2), part(1)], "merge": ["contracts.*.init.validators"], "indent": 0}),
         );
         let text = bench.read("g").unwrap().replace(['\n', ' '], "");
-        assert_eq!(text, r#"{"contracts":[{"name":"coin"},{"name":"dpos","init":{"validators":[{"id":1},{"id":2}]}}]}"#);
+        assert_eq!(
+            text,
+            r#"{"contracts":[{"name":"coin"},{"name":"dpos","init":{"validators":[{"id":1},{"id":2}]}}]}"#
+        );
     }
 
     #[test]
@@ -369,7 +449,11 @@ mod tests {
         assert_eq!(text, r#"{"alloc":{"a":{"balance":"1"},"b":{"balance":"1"}}}"#);
         assert_eq!(returned(&outcome, "counts"), "{'alloc': 2}");
         let mixed = json!({"path": "/scratch/g", "parts": [part("a"), {"alloc": ["b"]}], "merge": ["alloc"]});
-        assert!(bench.failure(&MODULE, mixed).contains("a list in some parts and a dictionary in others"));
+        assert!(
+            bench
+                .failure(&MODULE, mixed)
+                .contains("a list in some parts and a dictionary in others")
+        );
     }
 
     #[test]
@@ -384,8 +468,13 @@ mod tests {
             bench.failure(&MODULE, args)
         };
         assert!(fails(&mut bench, json!([]), json!({})).contains("needs `parts`"));
-        assert!(fails(&mut bench, json!(["{"]), json!({})).contains("part 1 of `parts` is not JSON"));
-        assert!(fails(&mut bench, json!([part("a")]), json!({"key": "address"})).contains("has no `address`"));
+        assert!(
+            fails(&mut bench, json!(["{"]), json!({})).contains("part 1 of `parts` is not JSON")
+        );
+        assert!(
+            fails(&mut bench, json!([part("a")]), json!({"key": "address"}))
+                .contains("has no `address`")
+        );
         assert!(fails(&mut bench, json!([{"validators": 5}]), json!({})).contains("is not a list"));
     }
 
@@ -396,6 +485,8 @@ mod tests {
         args.insert(Value::str("path"), bench.path("g").display().to_string().into());
         args.insert(Value::str("parts"), Value::list([Value::unknown("part.own")]));
         bench.host.begin(false, Vec::new());
-        assert!(matches!((MODULE.converge)(&args, &mut bench.host), Err(ModuleError::Unknown(what)) if what == "part.own"));
+        assert!(
+            matches!((MODULE.converge)(&args, &mut bench.host), Err(ModuleError::Unknown(what)) if what == "part.own")
+        );
     }
 }

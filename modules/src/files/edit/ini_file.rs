@@ -84,22 +84,38 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let given = args.values.clone().unwrap_or_else(|| args.value.clone().into_iter().collect());
     let values: Vec<String> = given.into_iter().collect::<IndexSet<_>>().into_iter().collect();
     if args.state == State::Present && values.is_empty() && !args.allow_no_value {
-        return Err(Failure::new("Parameter 'value(s)' must be defined if state=present and allow_no_value=False.")
-            .hint("`allow_no_value: true` writes the option, or the section, alone")
-            .into());
+        return Err(Failure::new(
+            "Parameter 'value(s)' must be defined if state=present and allow_no_value=False.",
+        )
+        .hint("`allow_no_value: true` writes the option, or the section, alone")
+        .into());
     }
-    if args.state == State::Present && args.exclusive && args.option.is_some() && args.values.as_ref().is_some_and(Vec::is_empty) {
+    if args.state == State::Present
+        && args.exclusive
+        && args.option.is_some()
+        && args.values.as_ref().is_some_and(Vec::is_empty)
+    {
         return Err(Failure::new(
             "argument `values` of `ini_file` is an empty list, and `exclusive` would remove every value that is there",
         )
         .hint("is what it is made of empty? `state: absent` removes them")
         .into());
     }
-    let had = args.section_has_values.iter().map(SectionCondition::read).collect::<Result<Vec<_>, _>>()?;
+    let had = args
+        .section_has_values
+        .iter()
+        .map(SectionCondition::read)
+        .collect::<Result<Vec<_>, _>>()?;
     if args.state == State::Absent {
-        let section = args.section.as_deref().map_or_else(|| "above all sections".to_string(), |section| format!("in [{section}]"));
+        let section = args
+            .section
+            .as_deref()
+            .map_or_else(|| "above all sections".to_string(), |section| format!("in [{section}]"));
         host.in_words(|| {
-            args.option.as_ref().map_or_else(|| format!("without what is {section}"), |option| format!("without `{option}` {section}"))
+            args.option.as_ref().map_or_else(
+                || format!("without what is {section}"),
+                |option| format!("without `{option}` {section}"),
+            )
         });
     }
     let path = if args.follow { host.resolve(&args.path)? } else { args.path.clone() };
@@ -110,7 +126,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             return Ok(outcome.with("msg", "OK"));
         }
         if !args.create {
-            return Err(Failure::new(format!("Destination {} does not exist!", args.path.display())).with("rc", 257).into());
+            return Err(Failure::new(format!(
+                "Destination {} does not exist!",
+                args.path.display()
+            ))
+            .with("rc", 257)
+            .into());
         }
         parents(host, &path)?;
     }
@@ -119,10 +140,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let (mark, there) = there.split_at(there.len() - there.trim_start_matches('\u{feff}').len());
     let (entries, message) = apply_edit(args, &had, read(there), &values)?;
     // Without `exclusive`, the task does not own the option's other values.
-    if let Some(option) = args.option.as_deref().filter(|_| args.state == State::Present && args.exclusive && had.is_empty()) {
-        host.declare_part(&path, there, &Part::setting(args.section.as_deref().filter(|name| !name.is_empty()), option))?;
+    if let Some(option) = args
+        .option
+        .as_deref()
+        .filter(|_| args.state == State::Present && args.exclusive && had.is_empty())
+    {
+        host.declare_part(
+            &path,
+            there,
+            &Part::setting(args.section.as_deref().filter(|name| !name.is_empty()), option),
+        )?;
     }
-    let text: String = std::iter::once(mark).chain(entries.iter().flat_map(|entry| &entry.lines).map(String::as_str)).collect();
+    let text: String = std::iter::once(mark)
+        .chain(entries.iter().flat_map(|entry| &entry.lines).map(String::as_str))
+        .collect();
     let content = Content::of(host::files::encoding::restored(&text));
     let link = host.files().stat(&path)?.filter(|stat| stat.kind == FileKind::Link);
     let kept = match (link, before) {
@@ -141,8 +172,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     host.describe(&path, outcome)
 }
 
-/// Returns the attributes for a file that replaces a symlink: mode, owner and group default to those of the link's target.
-fn in_place_of_link(desired: Desired, path: &Path, host: &mut Host) -> Result<Desired, ModuleError> {
+/// Returns the attributes for a file that replaces a symlink: mode, owner and group default to
+/// those of the link's target.
+fn in_place_of_link(
+    desired: Desired,
+    path: &Path,
+    host: &mut Host,
+) -> Result<Desired, ModuleError> {
     let desired = Desired { follow: false, ..desired };
     let Some(target) = host.files().stat_followed(path)? else { return Ok(desired) };
     Ok(Desired {
@@ -164,39 +200,64 @@ impl SectionCondition {
     fn read(given: &Map) -> Result<SectionCondition, ModuleError> {
         let wrong = |why: String| ModuleError::failed(format!("section_has_values: {why}"));
         let of = |key: &str| given.get(key).filter(|value| !matches!(value, Value::Null));
-        let option = of("option").ok_or_else(|| wrong("each needs an `option`".into()))?.to_string();
+        let option =
+            of("option").ok_or_else(|| wrong("each needs an `option`".into()))?.to_string();
         let one = of("value").map(|value| vec![value.to_string()]);
         let values = one.or(of("values").map(Vec::from_value).transpose().map_err(wrong)?);
         Ok(SectionCondition { option, values: values.unwrap_or_default() })
     }
 
-    /// Returns true if the entries set this option, not commented out, to each of its values; without values, to anything.
+    /// Returns true if the entries set this option, not commented out, to each of its values;
+    /// without values, to anything.
     fn is_in(&self, entries: &[Entry]) -> bool {
         let has = |wanted: Option<&str>| {
             let mut settings = entries.iter().filter_map(|entry| entry.option.as_ref());
-            settings.any(|there| !there.inactive && there.name == self.option && (wanted.is_none() || there.value.as_deref() == wanted))
+            settings.any(|there| {
+                !there.inactive
+                    && there.name == self.option
+                    && (wanted.is_none() || there.value.as_deref() == wanted)
+            })
         };
-        if self.values.is_empty() { has(None) } else { self.values.iter().all(|value| has(Some(value))) }
+        if self.values.is_empty() {
+            has(None)
+        } else {
+            self.values.iter().all(|value| has(Some(value)))
+        }
     }
 }
 
-/// Returns the start and exclusive end of the body of the first section that has this name and all options of `had`. Without a section,
-/// that of the entries before the first heading.
-fn range(entries: &[Entry], section: Option<&str>, had: &[SectionCondition]) -> Option<(usize, usize)> {
+/// Returns the start and exclusive end of the body of the first section that has this name and all
+/// options of `had`. Without a section, that of the entries before the first heading.
+fn range(
+    entries: &[Entry],
+    section: Option<&str>,
+    had: &[SectionCondition],
+) -> Option<(usize, usize)> {
     let to_next = |start: usize| {
-        let end = entries[start..].iter().position(|entry| entry.heading().is_some()).map_or(entries.len(), |offset| start + offset);
+        let end = entries[start..]
+            .iter()
+            .position(|entry| entry.heading().is_some())
+            .map_or(entries.len(), |offset| start + offset);
         (start, end)
     };
     let Some(section) = section else { return Some(to_next(0)) };
-    let starts = entries.iter().enumerate().filter(|(_, entry)| entry.heading() == Some(section.trim())).map(|(at, _)| to_next(at + 1));
+    let starts = entries
+        .iter()
+        .enumerate()
+        .filter(|(_, entry)| entry.heading() == Some(section.trim()))
+        .map(|(at, _)| to_next(at + 1));
     starts.into_iter().find(|(start, end)| had.iter().all(|had| had.is_in(&entries[*start..*end])))
 }
 
-/// Formats an option's line, honouring `no_extra_spaces`, with the line ending `end`. Refuses a name or value that would not parse back.
+/// Formats an option's line, honouring `no_extra_spaces`, with the line ending `end`. Refuses a
+/// name or value that would not parse back.
 fn line(args: &Args, name: &str, value: Option<&str>, end: &str) -> Result<Entry, ModuleError> {
     let begins = name.starts_with(['[', '#', ';']);
     if field(name, |c| c == '=')?.trim().is_empty() || begins {
-        return Err(refused(name, "cannot be the name of an option: it would read as something else"));
+        return Err(refused(
+            name,
+            "cannot be the name of an option: it would read as something else",
+        ));
     }
     let text = match value.map(one).transpose()? {
         Some(value) if args.no_extra_spaces => format!("{name}={value}{end}"),
@@ -208,8 +269,14 @@ fn line(args: &Args, name: &str, value: Option<&str>, end: &str) -> Result<Entry
 
 type Edited = (Vec<Entry>, &'static str);
 
-/// Applies the task to the parsed entries, given with the file's line ending. Returns the new entries and the result's `msg`.
-fn apply_edit(args: &Args, had: &[SectionCondition], (mut entries, end): Edited, values: &[String]) -> Result<Edited, ModuleError> {
+/// Applies the task to the parsed entries, given with the file's line ending. Returns the new
+/// entries and the result's `msg`.
+fn apply_edit(
+    args: &Args,
+    had: &[SectionCondition],
+    (mut entries, end): Edited,
+    values: &[String],
+) -> Result<Edited, ModuleError> {
     let section = args.section.as_deref().filter(|section| !section.is_empty());
     if entries.is_empty() && args.state == State::Present {
         // Start a new file with a blank line, as Ansible does.
@@ -229,27 +296,47 @@ fn apply_edit(args: &Args, had: &[SectionCondition], (mut entries, end): Edited,
             _ => (entries, "OK"),
         });
     };
-    let wanted: Vec<Option<&str>> = if values.is_empty() { vec![None] } else { values.iter().map(|value| Some(value.as_str())).collect() };
+    let wanted: Vec<Option<&str>> = if values.is_empty() {
+        vec![None]
+    } else {
+        values.iter().map(|value| Some(value.as_str())).collect()
+    };
     let (start, until) = match (found, args.state) {
         (Some(range), _) => range,
         (None, State::Absent) => return Ok((entries, "OK")),
         (None, State::Present) => {
             open(&mut entries, section.unwrap_or_default(), end)?;
             for had in had.iter().filter(|had| had.option != *name) {
-                let values = if had.values.is_empty() { vec![None] } else { had.values.iter().map(|value| Some(value.as_str())).collect() };
-                values.into_iter().try_for_each(|value| line(args, &had.option, value, end).map(|line| entries.push(line)))?;
+                let values = if had.values.is_empty() {
+                    vec![None]
+                } else {
+                    had.values.iter().map(|value| Some(value.as_str())).collect()
+                };
+                values.into_iter().try_for_each(|value| {
+                    line(args, &had.option, value, end).map(|line| entries.push(line))
+                })?;
             }
-            let others = had.iter().filter(|had| had.option == *name && !args.exclusive).flat_map(|had| &had.values);
-            let others = others.filter(|value| !values.contains(value)).map(|value| Some(value.as_str()));
-            wanted.into_iter().chain(others).try_for_each(|value| line(args, name, value, end).map(|line| entries.push(line)))?;
+            let others = had
+                .iter()
+                .filter(|had| had.option == *name && !args.exclusive)
+                .flat_map(|had| &had.values);
+            let others =
+                others.filter(|value| !values.contains(value)).map(|value| Some(value.as_str()));
+            wanted.into_iter().chain(others).try_for_each(|value| {
+                line(args, name, value, end).map(|line| entries.push(line))
+            })?;
             return Ok((entries, "section and option added"));
         }
     };
     let mut missing = wanted.clone();
     let (mut body, mut spare) = (Vec::new(), None);
     let settings = entries[start..until].iter().filter_map(|entry| entry.option.as_ref());
-    let active: Vec<_> = settings.filter(|there| !there.inactive && there.name == *name).map(|there| there.value.clone()).collect();
-    // A comment that is only the option's name is documentation, unless the option is to have no value.
+    let active: Vec<_> = settings
+        .filter(|there| !there.inactive && there.name == *name)
+        .map(|there| there.value.clone())
+        .collect();
+    // A comment that is only the option's name is documentation, unless the option is to have no
+    // value.
     let is_replaceable = |there: &entries::Setting| {
         args.modify_inactive_option
             && args.exclusive
@@ -268,13 +355,19 @@ fn apply_edit(args: &Args, had: &[SectionCondition], (mut entries, end): Edited,
         match (args.state, there.inactive, same) {
             (State::Present, false, Some(at)) => {
                 missing.remove(at);
-                let new = if args.ignore_spaces { entry.clone() } else { line(args, name, value, entry.end().unwrap_or(end))? };
+                let new = if args.ignore_spaces {
+                    entry.clone()
+                } else {
+                    line(args, name, value, entry.end().unwrap_or(end))?
+                };
                 // The last line of a file may have no line ending.
                 let equal = entry.lines.concat() == bare(&new.lines.concat()) || new == entry;
                 message = if equal { message } else { "option changed" };
                 body.push(if equal { entry } else { new });
             }
-            (State::Present, true, Some(at)) if args.modify_inactive_option && !active.contains(&there.value) => {
+            (State::Present, true, Some(at))
+                if args.modify_inactive_option && !active.contains(&there.value) =>
+            {
                 missing.remove(at);
                 message = "option changed";
                 body.push(line(args, name, value, entry.end().unwrap_or(end))?);
@@ -284,7 +377,9 @@ fn apply_edit(args: &Args, had: &[SectionCondition], (mut entries, end): Edited,
                 body.push(entry);
             }
             (_, true, _) => body.push(entry),
-            (State::Absent, false, _) if !args.exclusive && !wanted.contains(&value) => body.push(entry),
+            (State::Absent, false, _) if !args.exclusive && !wanted.contains(&value) => {
+                body.push(entry)
+            }
             (State::Present, false, None) if !args.exclusive => body.push(entry),
             // The new value goes in this option's place. Keep the comments between its lines.
             (_, false, _) => {
@@ -295,14 +390,19 @@ fn apply_edit(args: &Args, had: &[SectionCondition], (mut entries, end): Edited,
         }
     }
     if args.state == State::Present && !missing.is_empty() {
-        message = if message == "OK" && spare.is_none() { "option added" } else { "option changed" };
+        message =
+            if message == "OK" && spare.is_none() { "option added" } else { "option changed" };
         // Insert before trailing comments, which may belong to the next section.
-        let at = spare.unwrap_or(body.len() - body.iter().rev().take_while(|entry| entry.is_idle()).count());
+        let at = spare
+            .unwrap_or(body.len() - body.iter().rev().take_while(|entry| entry.is_idle()).count());
         let is_spare = |entry: &Entry| entry.option.as_ref().is_some_and(is_replaceable);
         if spare.is_some() && body.get(at).is_some_and(is_spare) {
             body.remove(at);
         }
-        let new = missing.into_iter().map(|value| line(args, name, value, end)).collect::<Result<Vec<_>, _>>()?;
+        let new = missing
+            .into_iter()
+            .map(|value| line(args, name, value, end))
+            .collect::<Result<Vec<_>, _>>()?;
         let above = if at == 0 { entries[..start].last_mut() } else { body.get_mut(at - 1) };
         above.into_iter().for_each(|above| terminate_last_line(above, end));
         body.splice(at..at, new);
@@ -342,40 +442,128 @@ mod tests {
                 json!({"section": "a", "option": "y", "value": "3", "modify_inactive_option": false}),
                 "[a]\nx=1\ny = 3\n;y=2\n",
             ),
-            (ini, json!({"section": "a", "option": "port", "value": 2}), "x = 0\n[a]\nport = 2\nhost = h\n\n[b]\nhost = h\n"),
-            (ini, json!({"section": "b", "option": "host", "value": "i"}), "x = 0\n[a]\n# port = 1\nhost = h\n\n[b]\nhost = i\n"),
+            (
+                ini,
+                json!({"section": "a", "option": "port", "value": 2}),
+                "x = 0\n[a]\nport = 2\nhost = h\n\n[b]\nhost = h\n",
+            ),
+            (
+                ini,
+                json!({"section": "b", "option": "host", "value": "i"}),
+                "x = 0\n[a]\n# port = 1\nhost = h\n\n[b]\nhost = i\n",
+            ),
             (
                 ini,
                 json!({"section": "a", "option": "new", "value": "1", "no_extra_spaces": true}),
                 "x = 0\n[a]\n# port = 1\nhost = h\nnew=1\n\n[b]\nhost = h\n",
             ),
-            (ini, json!({"section": "a", "option": "host", "state": "absent"}), "x = 0\n[a]\n# port = 1\n\n[b]\nhost = h\n"),
+            (
+                ini,
+                json!({"section": "a", "option": "host", "state": "absent"}),
+                "x = 0\n[a]\n# port = 1\n\n[b]\nhost = h\n",
+            ),
             (ini, json!({"section": "a", "state": "absent"}), "x = 0\n[b]\nhost = h\n"),
-            (ini, json!({"option": "x", "value": "5"}), "x = 5\n[a]\n# port = 1\nhost = h\n\n[b]\nhost = h\n"),
-            ("[a]\np = 1\np = 2\n", json!({"section": "a", "option": "p", "values": ["2", "3"]}), "[a]\np = 3\np = 2\n"),
-            ("[a]\np = 1\n", json!({"section": "a", "option": "p", "values": ["2"], "exclusive": false}), "[a]\np = 1\np = 2\n"),
-            ("[a]\nx=1\n;y=2\n\n[b]\n", json!({"section": "a", "option": "n", "value": "v"}), "[a]\nx=1\nn = v\n;y=2\n\n[b]\n"),
-            ("[a]\nx=1", json!({"section": "b", "option": "n", "value": "v"}), "[a]\nx=1\n[b]\nn = v\n"),
+            (
+                ini,
+                json!({"option": "x", "value": "5"}),
+                "x = 5\n[a]\n# port = 1\nhost = h\n\n[b]\nhost = h\n",
+            ),
+            (
+                "[a]\np = 1\np = 2\n",
+                json!({"section": "a", "option": "p", "values": ["2", "3"]}),
+                "[a]\np = 3\np = 2\n",
+            ),
+            (
+                "[a]\np = 1\n",
+                json!({"section": "a", "option": "p", "values": ["2"], "exclusive": false}),
+                "[a]\np = 1\np = 2\n",
+            ),
+            (
+                "[a]\nx=1\n;y=2\n\n[b]\n",
+                json!({"section": "a", "option": "n", "value": "v"}),
+                "[a]\nx=1\nn = v\n;y=2\n\n[b]\n",
+            ),
+            (
+                "[a]\nx=1",
+                json!({"section": "b", "option": "n", "value": "v"}),
+                "[a]\nx=1\n[b]\nn = v\n",
+            ),
             ("[a]\nx=1\n", json!({"section": "b", "allow_no_value": true}), "[a]\nx=1\n[b]\n"),
-            ("\u{feff}[a]\nx=1\n", json!({"section": "a", "option": "y", "value": "2"}), "\u{feff}[a]\nx=1\ny = 2\n"),
-            ("[a]\r\nx=1\r\ny=1", json!({"section": "a", "option": "x", "value": "2"}), "[a]\r\nx = 2\r\ny=1"),
-            ("[a]\r\nx=1\r\ny=1", json!({"section": "a", "option": "z", "value": ">2\n"}), "[a]\r\nx=1\r\ny=1\r\nz = >2\r\n"),
+            (
+                "\u{feff}[a]\nx=1\n",
+                json!({"section": "a", "option": "y", "value": "2"}),
+                "\u{feff}[a]\nx=1\ny = 2\n",
+            ),
+            (
+                "[a]\r\nx=1\r\ny=1",
+                json!({"section": "a", "option": "x", "value": "2"}),
+                "[a]\r\nx = 2\r\ny=1",
+            ),
+            (
+                "[a]\r\nx=1\r\ny=1",
+                json!({"section": "a", "option": "z", "value": ">2\n"}),
+                "[a]\r\nx=1\r\ny=1\r\nz = >2\r\n",
+            ),
             (
                 "[a]\nx =\n  1\n  # why\n  2\n# y\ny=1\n",
                 json!({"section": "a", "option": "x", "value": "1"}),
                 "[a]\nx = 1\n  # why\n# y\ny=1\n",
             ),
-            ("[a]\nx=1 \\\n  --z=2\ny=1\n", json!({"section": "a", "option": "x", "state": "absent"}), "[a]\ny=1\n"),
-            ("[a]\nx=1 \\\n  2\n", json!({"section": "a", "option": "x", "value": "3", "exclusive": false}), "[a]\nx=1 \\\n  2\nx = 3\n"),
-            ("[ a ]\nx=1\n", json!({"section": "a", "option": "x", "value": "2"}), "[ a ]\nx = 2\n"),
-            ("[a]\n; o\n;  Why\n;o = 1\n", json!({"section": "a", "option": "o", "value": "2"}), "[a]\n; o\n;  Why\no = 2\n"),
-            ("[a]\n; o\nx=1\n", json!({"section": "a", "option": "o", "value": "2"}), "[a]\n; o\nx=1\no = 2\n"),
-            ("[a]\no=1\n; o\n", json!({"section": "a", "option": "o", "value": "2"}), "[a]\no = 2\n; o\n"),
-            ("[a]\n; o\nx=1\n", json!({"section": "a", "option": "o", "allow_no_value": true}), "[a]\no\nx=1\n"),
-            ("[a]\n;;o=1\nx=1\n", json!({"section": "a", "option": "o", "value": "2"}), "[a]\n;;o=1\nx=1\no = 2\n"),
-            ("[a]\n;o=1\nx=1\n", json!({"section": "a", "option": "o", "value": "2", "exclusive": false}), "[a]\n;o=1\nx=1\no = 2\n"),
-            ("[a]\n;o=1\n;o=2\nx=1\n", json!({"section": "a", "option": "o", "value": "2", "exclusive": false}), "[a]\n;o=1\no = 2\nx=1\n"),
-            ("[a]\n", json!({"section": " a ", "option": "x", "values": ["2", "3", "2"]}), "[a]\nx = 2\nx = 3\n"),
+            (
+                "[a]\nx=1 \\\n  --z=2\ny=1\n",
+                json!({"section": "a", "option": "x", "state": "absent"}),
+                "[a]\ny=1\n",
+            ),
+            (
+                "[a]\nx=1 \\\n  2\n",
+                json!({"section": "a", "option": "x", "value": "3", "exclusive": false}),
+                "[a]\nx=1 \\\n  2\nx = 3\n",
+            ),
+            (
+                "[ a ]\nx=1\n",
+                json!({"section": "a", "option": "x", "value": "2"}),
+                "[ a ]\nx = 2\n",
+            ),
+            (
+                "[a]\n; o\n;  Why\n;o = 1\n",
+                json!({"section": "a", "option": "o", "value": "2"}),
+                "[a]\n; o\n;  Why\no = 2\n",
+            ),
+            (
+                "[a]\n; o\nx=1\n",
+                json!({"section": "a", "option": "o", "value": "2"}),
+                "[a]\n; o\nx=1\no = 2\n",
+            ),
+            (
+                "[a]\no=1\n; o\n",
+                json!({"section": "a", "option": "o", "value": "2"}),
+                "[a]\no = 2\n; o\n",
+            ),
+            (
+                "[a]\n; o\nx=1\n",
+                json!({"section": "a", "option": "o", "allow_no_value": true}),
+                "[a]\no\nx=1\n",
+            ),
+            (
+                "[a]\n;;o=1\nx=1\n",
+                json!({"section": "a", "option": "o", "value": "2"}),
+                "[a]\n;;o=1\nx=1\no = 2\n",
+            ),
+            (
+                "[a]\n;o=1\nx=1\n",
+                json!({"section": "a", "option": "o", "value": "2", "exclusive": false}),
+                "[a]\n;o=1\nx=1\no = 2\n",
+            ),
+            (
+                "[a]\n;o=1\n;o=2\nx=1\n",
+                json!({"section": "a", "option": "o", "value": "2", "exclusive": false}),
+                "[a]\n;o=1\no = 2\nx=1\n",
+            ),
+            (
+                "[a]\n",
+                json!({"section": " a ", "option": "x", "values": ["2", "3", "2"]}),
+                "[a]\nx = 2\nx = 3\n",
+            ),
         ] {
             let mut bench = Bench::new();
             bench.write("f", before);
@@ -389,10 +577,15 @@ mod tests {
     #[test]
     fn no_value_adds_a_line_or_a_section() {
         let mut bench = Bench::new();
-        for (argument, value) in
-            [("value", "1\nevil = 2"), ("option", "x\ny"), ("option", "[s] x"), ("option", "x=1"), ("section", "a]\n[b")]
-        {
-            let mut args = json!({"path": "/scratch/f", "section": "a", "option": "x", "value": "1"});
+        for (argument, value) in [
+            ("value", "1\nevil = 2"),
+            ("option", "x\ny"),
+            ("option", "[s] x"),
+            ("option", "x=1"),
+            ("section", "a]\n[b"),
+        ] {
+            let mut args =
+                json!({"path": "/scratch/f", "section": "a", "option": "x", "value": "1"});
             args[argument] = value.into();
             let why = bench.failure(&MODULE, args);
             assert!(why.starts_with(&format!("argument `{argument}` of `ini_file` ")), "{why}");
@@ -404,7 +597,10 @@ mod tests {
     fn sections_are_told_by_what_they_have() {
         let peers = "[p]\nz = 3\nz = 4\n\n[p]\nz = 9\n\n\n[c]\nk=1\n";
         for (more, after) in [
-            (json!({"option": "q", "value": "7", "section_has_values": [{"option": "z", "value": 9}]}), peers.replace("9\n", "9\nq = 7\n")),
+            (
+                json!({"option": "q", "value": "7", "section_has_values": [{"option": "z", "value": 9}]}),
+                peers.replace("9\n", "9\nq = 7\n"),
+            ),
             (
                 json!({"option": "q", "value": "7", "section_has_values": [{"option": "z", "values": ["4", "3"]}]}),
                 peers.replace("4\n", "4\nq = 7\n"),
@@ -417,8 +613,14 @@ mod tests {
                 json!({"option": "z", "values": ["5", "8"], "exclusive": false, "section_has_values": [{"option": "z", "values": ["8", "7"]}]}),
                 format!("{peers}[p]\nz = 5\nz = 8\nz = 7\n"),
             ),
-            (json!({"state": "absent", "section_has_values": [{"option": "z", "value": "9"}]}), peers.replace("[p]\nz = 9\n\n\n", "")),
-            (json!({"state": "absent", "section_has_values": [{"option": "z", "value": "8"}]}), peers.to_string()),
+            (
+                json!({"state": "absent", "section_has_values": [{"option": "z", "value": "9"}]}),
+                peers.replace("[p]\nz = 9\n\n\n", ""),
+            ),
+            (
+                json!({"state": "absent", "section_has_values": [{"option": "z", "value": "8"}]}),
+                peers.to_string(),
+            ),
         ] {
             let mut bench = Bench::new();
             bench.write("f", peers);
@@ -434,17 +636,28 @@ mod tests {
 
     #[test]
     fn links_stay_only_where_they_are_followed() {
-        for (follow, target, is_link) in [(false, "[a]\nx=1\n", false), (true, "[a]\nx = 2\n", true)] {
+        for (follow, target, is_link) in
+            [(false, "[a]\nx=1\n", false), (true, "[a]\nx = 2\n", true)]
+        {
             let mut bench = Bench::new();
             bench.write("f", "[a]\nx=1\n");
-            std::fs::set_permissions(bench.path("f"), std::os::unix::fs::PermissionsExt::from_mode(0o600)).unwrap();
+            std::fs::set_permissions(
+                bench.path("f"),
+                std::os::unix::fs::PermissionsExt::from_mode(0o600),
+            )
+            .unwrap();
             std::os::unix::fs::symlink("f", bench.path("l")).unwrap();
             let of = |value: &str| json!({"path": "/scratch/l", "section": "a", "option": "x", "value": value, "follow": follow, "no_extra_spaces": value == "1"});
             assert_eq!(bench.law(&MODULE, of("1")).1, []);
             assert!(bench.path("l").is_symlink());
             bench.law(&MODULE, of("2"));
-            assert_eq!((bench.read("f").unwrap().as_str(), bench.path("l").is_symlink()), (target, is_link));
-            let mode = std::os::unix::fs::PermissionsExt::mode(&std::fs::metadata(bench.path("l")).unwrap().permissions());
+            assert_eq!(
+                (bench.read("f").unwrap().as_str(), bench.path("l").is_symlink()),
+                (target, is_link)
+            );
+            let mode = std::os::unix::fs::PermissionsExt::mode(
+                &std::fs::metadata(bench.path("l")).unwrap().permissions(),
+            );
             assert_eq!(mode & 0o777, 0o600);
         }
     }

@@ -64,8 +64,11 @@ crate::module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     refuse_contradictions(args)?;
-    let caret = " If this is desired, use '^' to match every line in the file and avoid this warning.";
-    for (given, name, advice) in [(&args.regexp, "regular expression", caret), (&args.search_string, "search string", "")] {
+    let caret =
+        " If this is desired, use '^' to match every line in the file and avoid this warning.";
+    for (given, name, advice) in
+        [(&args.regexp, "regular expression", caret), (&args.search_string, "search string", "")]
+    {
         if given.as_deref() == Some("") {
             host.warn(format!(
                 "The {name} is an empty string, which will match every line in the file. This may have unintended consequences, \
@@ -78,16 +81,27 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let before = stored.text.clone();
     let lines = split(before.as_deref().unwrap_or_default());
     let (after, message, found) = match (args.state, &before) {
-        (State::Absent, None) => return Ok(Outcome::new().with("msg", "file not present").with("found", 0)),
+        (State::Absent, None) => {
+            return Ok(Outcome::new().with("msg", "file not present").with("found", 0));
+        }
         (State::Present, None) if !args.create => {
-            return Err(Failure::new(format!("Destination {} does not exist !", args.path.display()))
-                .hint("`create: true` makes the file")
-                .with("rc", 257)
-                .into());
+            return Err(Failure::new(format!(
+                "Destination {} does not exist !",
+                args.path.display()
+            ))
+            .hint("`create: true` makes the file")
+            .with("rc", 257)
+            .into());
         }
         (State::Present, _) => {
             if args.backrefs {
-                host.in_words(|| format!("{} becomes {:?}", args.sought(), args.line.as_deref().unwrap_or_default()));
+                host.in_words(|| {
+                    format!(
+                        "{} becomes {:?}",
+                        args.sought(),
+                        args.line.as_deref().unwrap_or_default()
+                    )
+                });
             }
             if let Some(part) = declared_part(args, &lines)? {
                 host.declare_part(&path, before.as_deref().unwrap_or_default(), &part)?;
@@ -98,14 +112,24 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         (State::Absent, _) => {
             host.in_words(|| format!("without {}", args.sought()));
             let (after, found) = remove_lines(args, &lines)?;
-            (after, if found > 0 { format!("{found} line(s) removed") } else { String::new() }, Some(found))
+            (
+                after,
+                if found > 0 { format!("{found} line(s) removed") } else { String::new() },
+                Some(found),
+            )
         }
     };
     if args.create && before.is_none() {
         parents(host, &path)?;
     }
     let content = stored.bytes(&after.concat(), host)?;
-    let kept = host.edit(&path, Content::of(content), args.desired(), args.backup, args.validate.as_deref())?;
+    let kept = host.edit(
+        &path,
+        Content::of(content),
+        args.desired(),
+        args.backup,
+        args.validate.as_deref(),
+    )?;
     let kept = kept.map(|path| path.display().to_string()).unwrap_or_default();
     let outcome = Outcome::new().with("msg", host.with_attributes(message)).with("backup", kept);
     Ok(match found {
@@ -114,11 +138,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     })
 }
 
-/// Returns the line that the task declares. There is none if `backrefs` matches nothing, or if the ledger cannot decode the file.
+/// Returns the line that the task declares. There is none if `backrefs` matches nothing, or if the
+/// ledger cannot decode the file.
 fn declared_part(args: &Args, lines: &[String]) -> Result<Option<Part>, ModuleError> {
     let text = args.line.as_deref().unwrap_or_default();
     let is_searched = args.regexp.is_some() || args.search_string.is_some();
-    let (spot, filled) = if is_searched { find(args, lines, text)? } else { (Position::Nowhere, None) };
+    let (spot, filled) =
+        if is_searched { find(args, lines, text)? } else { (Position::Nowhere, None) };
     let replaced = if let Position::At(at) = spot { Some(lines[at].as_str()) } else { None };
     let has_line = encoding::is_utf8(&args.encoding) && (replaced.is_some() || !args.backrefs);
     Ok(has_line.then(|| Part::lines(filled.as_deref().unwrap_or(text)).replacing(replaced)))
@@ -144,10 +170,18 @@ fn refuse_contradictions(args: &Args) -> Result<(), ModuleError> {
     both(args.regexp.is_some(), args.search_string.is_some(), "regexp|search_string")?;
     both(args.backrefs, args.search_string.is_some(), "backrefs|search_string")?;
     match args.state {
-        State::Present if args.backrefs && args.regexp.is_none() => Err(ModuleError::failed("regexp is required with backrefs=true")),
-        State::Present if args.line.is_none() => Err(ModuleError::failed("line is required with state=present")),
-        State::Absent if args.regexp.is_none() && args.search_string.is_none() && args.line.is_none() => {
-            Err(ModuleError::failed("one of line, search_string, or regexp is required with state=absent"))
+        State::Present if args.backrefs && args.regexp.is_none() => {
+            Err(ModuleError::failed("regexp is required with backrefs=true"))
+        }
+        State::Present if args.line.is_none() => {
+            Err(ModuleError::failed("line is required with state=present"))
+        }
+        State::Absent
+            if args.regexp.is_none() && args.search_string.is_none() && args.line.is_none() =>
+        {
+            Err(ModuleError::failed(
+                "one of line, search_string, or regexp is required with state=absent",
+            ))
         }
         _ => Ok(()),
     }
@@ -164,8 +198,14 @@ pub(crate) struct EncodedText<'a> {
 }
 
 impl<'a> EncodedText<'a> {
-    /// Reads a file and decodes it from `encoding`; a missing file has no `text`. `shown` is the path in messages.
-    pub(crate) fn read(host: &mut Host, path: &Path, shown: &'a Path, encoding: &'a str) -> Result<EncodedText<'a>, ModuleError> {
+    /// Reads a file and decodes it from `encoding`; a missing file has no `text`. `shown` is the
+    /// path in messages.
+    pub(crate) fn read(
+        host: &mut Host,
+        path: &Path,
+        shown: &'a Path,
+        encoding: &'a str,
+    ) -> Result<EncodedText<'a>, ModuleError> {
         let stored = read_text(host, path, shown, encoding)?;
         let text = match &stored {
             Some(stored) if !encoding::is_utf8(encoding) => {
@@ -177,24 +217,33 @@ impl<'a> EncodedText<'a> {
         Ok(EncodedText { stored, text, shown, encoding })
     }
 
-    /// Encodes the edited text in the file's encoding; returns the original bytes if the text is unchanged.
+    /// Encodes the edited text in the file's encoding; returns the original bytes if the text is
+    /// unchanged.
     pub(crate) fn bytes(&self, after: &str, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
         match &self.stored {
             // Encoding the text again might change the byte order.
             Some(stored) if self.text.as_deref() == Some(after) => Ok(encoding::restored(stored)),
             _ if encoding::is_utf8(self.encoding) => Ok(encoding::restored(after)),
-            _ => encoding::encode(after, self.encoding, host).map_err(|why| encoding::misread(self.shown, self.encoding, why)),
+            _ => encoding::encode(after, self.encoding, host)
+                .map_err(|why| encoding::misread(self.shown, self.encoding, why)),
         }
     }
 }
 
 /// Reads a file's text, or returns `None` if it does not exist. `shown` is the path in messages.
-pub(crate) fn read_text(host: &mut Host, path: &Path, shown: &Path, encoding: &str) -> Result<Option<String>, ModuleError> {
+pub(crate) fn read_text(
+    host: &mut Host,
+    path: &Path,
+    shown: &Path,
+    encoding: &str,
+) -> Result<Option<String>, ModuleError> {
     let Some(stat) = host.files().stat_followed(path)? else {
         return Ok(None);
     };
     if stat.kind == FileKind::Directory {
-        return Err(Failure::new(format!("Path {} is a directory !", shown.display())).with("rc", 256).into());
+        return Err(Failure::new(format!("Path {} is a directory !", shown.display()))
+            .with("rc", 256)
+            .into());
     }
     if stat.kind == FileKind::CharDevice {
         // A character device contains no text and cannot store any.
@@ -213,7 +262,10 @@ pub(crate) fn parents(host: &mut Host, path: &Path) -> Result<(), ModuleError> {
     let Some(parent) = parent else { return Ok(()) };
     if host.files().stat_followed(parent)?.is_none() {
         parents(host, parent)?;
-        let directory = host::files::Desired { entry: Some(host::files::Entry::Directory), ..Default::default() };
+        let directory = host::files::Desired {
+            entry: Some(host::files::Entry::Directory),
+            ..Default::default()
+        };
         host.files().converge(parent, &directory)?;
     }
     Ok(())
@@ -240,7 +292,9 @@ fn wanted(text: &str) -> Vec<&str> {
 
 /// Returns true if the `wanted` lines occur consecutively from index `at`, ignoring line endings.
 fn lines_match_at(lines: &[String], at: usize, wanted: &[&str]) -> bool {
-    lines.get(at..at + wanted.len()).is_some_and(|there| there.iter().zip(wanted).all(|(line, text)| bare(line) == bare_value(text)))
+    lines.get(at..at + wanted.len()).is_some_and(|there| {
+        there.iter().zip(wanted).all(|(line, text)| bare(line) == bare_value(text))
+    })
 }
 
 /// Strips the trailing CR from a line of the `line` argument, which may itself end in CR LF.
@@ -250,7 +304,10 @@ fn bare_value(text: &str) -> &str {
 
 /// Appends the line ending `end` to each line; one that already ends in CR gets only LF.
 fn with_line_endings(wanted: &[&str], end: &str) -> Vec<String> {
-    wanted.iter().map(|text| if text.ends_with('\r') { format!("{text}\n") } else { format!("{text}{end}") }).collect()
+    wanted
+        .iter()
+        .map(|text| if text.ends_with('\r') { format!("{text}\n") } else { format!("{text}{end}") })
+        .collect()
 }
 
 /// Where the wanted line is, or where to insert it.
@@ -263,8 +320,12 @@ enum Position {
     Nowhere,
 }
 
-/// Replaces or inserts the line for `state: present`. Returns the new lines and the result's `msg`, empty if nothing changed.
-fn ensure_line(args: &Args, mut lines: Vec<String>) -> Result<(Vec<String>, &'static str), ModuleError> {
+/// Replaces or inserts the line for `state: present`. Returns the new lines and the result's `msg`,
+/// empty if nothing changed.
+fn ensure_line(
+    args: &Args,
+    mut lines: Vec<String>,
+) -> Result<(Vec<String>, &'static str), ModuleError> {
     let text = args.line.clone().unwrap_or_default();
     let own = wanted(&text);
     let end = end_of(&lines.concat());
@@ -286,14 +347,24 @@ fn ensure_line(args: &Args, mut lines: Vec<String>) -> Result<(Vec<String>, &'st
         _ if args.backrefs => return Ok((lines, "")),
         Position::Before(at) => {
             // Do not repeat a line that is already at the insertion point.
-            let neighbour = if args.insertafter.is_some() && at < lines.len() { at } else { at.saturating_sub(own.len()) };
+            let neighbour = if args.insertafter.is_some() && at < lines.len() {
+                at
+            } else {
+                at.saturating_sub(own.len())
+            };
             let searched = args.regexp.is_some() || args.search_string.is_some();
-            if lines_match_at(&lines, neighbour, &own) && (args.insertafter.is_some() || !searched) {
+            if lines_match_at(&lines, neighbour, &own) && (args.insertafter.is_some() || !searched)
+            {
                 return Ok((lines, ""));
             }
             at
         }
-        Position::Nowhere if args.insertbefore.as_deref() == Some("BOF") || args.insertafter.as_deref() == Some("BOF") => 0,
+        Position::Nowhere
+            if args.insertbefore.as_deref() == Some("BOF")
+                || args.insertafter.as_deref() == Some("BOF") =>
+        {
+            0
+        }
         Position::Nowhere => lines.len(),
     };
     if at == lines.len()
@@ -307,21 +378,32 @@ fn ensure_line(args: &Args, mut lines: Vec<String>) -> Result<(Vec<String>, &'st
 
 /// Finds the line's position. With `backrefs`, also returns the line with its back-references
 /// expanded.
-fn find(args: &Args, lines: &[String], line: &str) -> Result<(Position, Option<String>), ModuleError> {
-    let pick = |matches: &mut dyn Iterator<Item = usize>| if args.firstmatch { matches.next() } else { matches.last() };
+fn find(
+    args: &Args,
+    lines: &[String],
+    line: &str,
+) -> Result<(Position, Option<String>), ModuleError> {
+    let pick = |matches: &mut dyn Iterator<Item = usize>| {
+        if args.firstmatch { matches.next() } else { matches.last() }
+    };
     let numbered = || lines.iter().enumerate();
     if let Some(regexp) = &args.regexp {
         let pattern = compile(regexp)?;
-        if let Some(at) = pick(&mut numbered().filter(|(_, l)| pattern.found(&plain(l))).map(|(i, _)| i)) {
+        if let Some(at) =
+            pick(&mut numbered().filter(|(_, l)| pattern.found(&plain(l))).map(|(i, _)| i))
+        {
             let filled = match (args.backrefs, pattern.search(&plain(&lines[at]))) {
-                (true, Some(captures)) => Some(pattern.expand(&captures, line).map_err(ModuleError::failed)?),
+                (true, Some(captures)) => {
+                    Some(pattern.expand(&captures, line).map_err(ModuleError::failed)?)
+                }
                 _ => None,
             };
             return Ok((Position::At(at), filled));
         }
     }
     if let Some(text) = &args.search_string
-        && let Some(at) = pick(&mut numbered().filter(|(_, l)| l.contains(text.as_str())).map(|(i, _)| i))
+        && let Some(at) =
+            pick(&mut numbered().filter(|(_, l)| l.contains(text.as_str())).map(|(i, _)| i))
     {
         return Ok((Position::At(at), None));
     }
@@ -345,7 +427,8 @@ fn find(args: &Args, lines: &[String], line: &str) -> Result<(Position, Option<S
     Ok((exact.map(Position::At).or(near.map(Position::Before)).unwrap_or(Position::Nowhere), None))
 }
 
-/// Removes the matching lines for `state: absent`. Returns the remaining lines and how many were removed.
+/// Removes the matching lines for `state: absent`. Returns the remaining lines and how many were
+/// removed.
 fn remove_lines(args: &Args, lines: &[String]) -> Result<(Vec<String>, usize), ModuleError> {
     let pattern = args.regexp.as_deref().map(compile).transpose()?;
     let own = args.line.as_deref().map(wanted).unwrap_or_default();
@@ -384,7 +467,10 @@ mod tests {
         bench.write("f", b"caf\xe9\n");
         bench.law(&MODULE, json!({"path": "/scratch/f", "regexp": "^caf\u{e9}", "line": "th\u{e9}", "encoding": "latin-1"}));
         assert_eq!(std::fs::read(bench.path("f")).unwrap(), b"th\xe9\n");
-        bench.failure(&MODULE, json!({"path": "/scratch/f", "line": "\u{20ac}", "encoding": "latin-1"}));
+        bench.failure(
+            &MODULE,
+            json!({"path": "/scratch/f", "line": "\u{20ac}", "encoding": "latin-1"}),
+        );
         bench.failure(&MODULE, json!({"path": "/scratch/f", "line": "x", "encoding": "no such"}));
     }
 
@@ -397,28 +483,67 @@ mod tests {
             ("a\nx", json!({"line": "x"}), "a\nx\n", "line replaced"),
             ("a\nb\n", json!({"line": "x", "insertbefore": "BOF"}), "x\na\nb\n", "line added"),
             ("a\nb\na\n", json!({"line": "x", "insertafter": "^a"}), "a\nb\na\nx\n", "line added"),
-            ("a\nb\na\n", json!({"line": "x", "insertafter": "^a", "firstmatch": true}), "a\nx\nb\na\n", "line added"),
+            (
+                "a\nb\na\n",
+                json!({"line": "x", "insertafter": "^a", "firstmatch": true}),
+                "a\nx\nb\na\n",
+                "line added",
+            ),
             ("a\nb\na\n", json!({"line": "x", "insertbefore": "^a"}), "a\nb\nx\na\n", "line added"),
             ("a\nb\n", json!({"line": "x", "insertbefore": "^q"}), "a\nb\nx\n", "line added"),
             ("a=1\na=2\n", json!({"line": "a=3", "regexp": "^a="}), "a=1\na=3\n", "line replaced"),
-            ("a=1\na=2\n", json!({"line": "a=3", "regexp": "^a=", "firstmatch": true}), "a=3\na=2\n", "line replaced"),
-            ("a=1\n", json!({"line": r"\1=2", "regexp": "^(a)=", "backrefs": true}), "a=2\n", "line replaced"),
+            (
+                "a=1\na=2\n",
+                json!({"line": "a=3", "regexp": "^a=", "firstmatch": true}),
+                "a=3\na=2\n",
+                "line replaced",
+            ),
+            (
+                "a=1\n",
+                json!({"line": r"\1=2", "regexp": "^(a)=", "backrefs": true}),
+                "a=2\n",
+                "line replaced",
+            ),
             ("a=1\n", json!({"line": r"\1=2", "regexp": "^(b)=", "backrefs": true}), "a=1\n", ""),
             ("a=1\n", json!({"line": "b", "search_string": "a="}), "b\n", "line replaced"),
             ("a\nb\na\n", json!({"state": "absent", "regexp": "^a$"}), "b\n", "2 line(s) removed"),
             ("a\nab\n", json!({"state": "absent", "line": "a"}), "ab\n", "1 line(s) removed"),
-            ("a=1\r\nb\r\n", json!({"line": "a=2", "regexp": "^a=1$"}), "a=2\r\nb\r\n", "line replaced"),
+            (
+                "a=1\r\nb\r\n",
+                json!({"line": "a=2", "regexp": "^a=1$"}),
+                "a=2\r\nb\r\n",
+                "line replaced",
+            ),
             ("a\r\nb", json!({"line": "c"}), "a\r\nb\r\nc\r\n", "line added"),
             ("a\r\nb\r\n", json!({"line": "a"}), "a\r\nb\r\n", ""),
-            ("a=1\r\n", json!({"line": r"b\1", "regexp": "^a(.*)", "backrefs": true}), "b=1\r\n", "line replaced"),
+            (
+                "a=1\r\n",
+                json!({"line": r"b\1", "regexp": "^a(.*)", "backrefs": true}),
+                "b=1\r\n",
+                "line replaced",
+            ),
             ("a\n", json!({"line": "b\n"}), "a\nb\n", "line added"),
             ("a\n", json!({"line": "b\nc\n"}), "a\nb\nc\n", "line added"),
             ("b\nc\na\n", json!({"line": "b\nc"}), "b\nc\na\n", ""),
             ("b=1\nc=1\na\n", json!({"line": "b=1\nc=1", "regexp": "^[bc]="}), "b=1\nc=1\na\n", ""),
-            ("b=0\na\n", json!({"line": "b=1\nc=1", "regexp": "^b="}), "b=1\nc=1\na\n", "line replaced"),
-            ("b\nb\nc\na\n", json!({"state": "absent", "line": "b\nc"}), "b\na\n", "2 line(s) removed"),
+            (
+                "b=0\na\n",
+                json!({"line": "b=1\nc=1", "regexp": "^b="}),
+                "b=1\nc=1\na\n",
+                "line replaced",
+            ),
+            (
+                "b\nb\nc\na\n",
+                json!({"state": "absent", "line": "b\nc"}),
+                "b\na\n",
+                "2 line(s) removed",
+            ),
         ] {
-            assert_eq!(edited(before, args.clone()), (after.to_string(), message.to_string()), "{before:?} {args}");
+            assert_eq!(
+                edited(before, args.clone()),
+                (after.to_string(), message.to_string()),
+                "{before:?} {args}"
+            );
         }
     }
 
@@ -433,10 +558,23 @@ mod tests {
     #[test]
     fn makes_files_only_if_asked() {
         let mut bench = Bench::new();
-        assert!(bench.failure(&MODULE, json!({"path": "/scratch/f", "line": "x"})).ends_with("does not exist !"));
-        bench.law(&MODULE, json!({"path": "/scratch/d/f", "line": "x", "create": true, "mode": "0600"}));
+        assert!(
+            bench
+                .failure(&MODULE, json!({"path": "/scratch/f", "line": "x"}))
+                .ends_with("does not exist !")
+        );
+        bench.law(
+            &MODULE,
+            json!({"path": "/scratch/d/f", "line": "x", "create": true, "mode": "0600"}),
+        );
         assert_eq!(bench.read("d/f").as_deref(), Some("x\n"));
-        assert!(bench.failure(&MODULE, json!({"path": "/scratch/d", "line": "x"})).ends_with("is a directory !"));
-        assert!(bench.failure(&MODULE, json!({"path": "/scratch/d/f"})).contains("line is required"));
+        assert!(
+            bench
+                .failure(&MODULE, json!({"path": "/scratch/d", "line": "x"}))
+                .ends_with("is a directory !")
+        );
+        assert!(
+            bench.failure(&MODULE, json!({"path": "/scratch/d/f"})).contains("line is required")
+        );
     }
 }

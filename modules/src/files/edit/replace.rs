@@ -43,7 +43,9 @@ crate::module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = host.resolve(&args.path)?;
     let Some(text) = read_text(host, &path, &args.path, &args.encoding)? else {
-        return Err(Failure::new(format!("Path {} does not exist !", args.path.display())).with("rc", 257).into());
+        return Err(Failure::new(format!("Path {} does not exist !", args.path.display()))
+            .with("rc", 257)
+            .into());
     };
     host.in_words(|| format!("each match of `{}` becomes {:?}", args.regexp, args.replace));
     // Bytes that are not valid UTF-8 do not match as letters and are preserved.
@@ -59,25 +61,40 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let text = if marked { text.replace("\r\n", "\n") } else { text };
     let Some((start, end)) = section(args, &text)? else {
         let pattern = bounds(args).unwrap_or_default();
-        let message = format!("Pattern for before/after params did not match the given file: {pattern}");
+        let message =
+            format!("Pattern for before/after params did not match the given file: {pattern}");
         if host.supposes() {
             // The text between `after` and `before` may exist by the time of the apply.
             host.edit(&path, Content::of(encoding::restored(&text)), args.desired(), false, None)?;
         }
         return Ok(Outcome::new().with("msg", message).with("rc", 0));
     };
-    let pattern = Pattern::new(&args.regexp, Flags { multiline: true, ..Flags::default() }).map_err(ModuleError::failed)?;
-    let (replaced, count) = pattern
-        .replace_all(&text[start..end], &args.replace)
-        .map_err(|why| ModuleError::failed(format!("Unable to process replace due to error: {why}")))?;
-    let message = if replaced == text[start..end] { String::new() } else { format!("{count} replacements made") };
+    let pattern = Pattern::new(&args.regexp, Flags { multiline: true, ..Flags::default() })
+        .map_err(ModuleError::failed)?;
+    let (replaced, count) =
+        pattern.replace_all(&text[start..end], &args.replace).map_err(|why| {
+            ModuleError::failed(format!("Unable to process replace due to error: {why}"))
+        })?;
+    let message = if replaced == text[start..end] {
+        String::new()
+    } else {
+        format!("{count} replacements made")
+    };
     let content = [&text[..start], replaced.as_str(), &text[end..]].concat();
-    let content = if marked { content.replace("\r\n", "\n").replace('\n', "\r\n") } else { content };
+    let content =
+        if marked { content.replace("\r\n", "\n").replace('\n', "\r\n") } else { content };
     let content = match utf8 {
         true => encoding::restored(&content),
-        false => encoding::encode(&content, &args.encoding, host).map_err(|why| encoding::misread(&args.path, &args.encoding, why))?,
+        false => encoding::encode(&content, &args.encoding, host)
+            .map_err(|why| encoding::misread(&args.path, &args.encoding, why))?,
     };
-    let kept = host.edit(&path, Content::of(content), args.desired(), args.backup, args.validate.as_deref())?;
+    let kept = host.edit(
+        &path,
+        Content::of(content),
+        args.desired(),
+        args.backup,
+        args.validate.as_deref(),
+    )?;
     let outcome = Outcome::new().with("msg", host.with_attributes(message)).with("rc", 0);
     Ok(host.with_copy(outcome, kept))
 }
@@ -93,12 +110,14 @@ fn bounds(args: &Args) -> Option<String> {
     }
 }
 
-/// Returns the byte range between `after` and `before`, or the whole text if neither is given; `None` if they do not match.
+/// Returns the byte range between `after` and `before`, or the whole text if neither is given;
+/// `None` if they do not match.
 fn section(args: &Args, text: &str) -> Result<Option<(usize, usize)>, ModuleError> {
     let Some(source) = bounds(args) else {
         return Ok(Some((0, text.len())));
     };
-    let pattern = Pattern::new(&source, Flags { dotall: true, ..Flags::default() }).map_err(ModuleError::failed)?;
+    let pattern = Pattern::new(&source, Flags { dotall: true, ..Flags::default() })
+        .map_err(ModuleError::failed)?;
     let found = pattern.matches(text).next().transpose().map_err(ModuleError::failed)?;
     Ok(found.and_then(|captures| captures.name("subsection")).map(|m| (m.start(), m.end())))
 }
@@ -112,11 +131,36 @@ mod tests {
     #[test]
     fn replaces_within_bounds() {
         for (before, args, after, message) in [
-            ("a b\na\n", json!({"regexp": "^a", "replace": "x"}), "x b\nx\n", "2 replacements made"),
-            ("a b\n", json!({"regexp": "(a) (b)", "replace": r"\2 \1"}), "b a\n", "1 replacements made"),
-            ("a\n#\na\n", json!({"regexp": "a", "replace": "x", "after": "#"}), "a\n#\nx\n", "1 replacements made"),
-            ("a\n#\na\n", json!({"regexp": "a", "replace": "x", "before": "#"}), "x\n#\na\n", "1 replacements made"),
-            ("a[a]a", json!({"regexp": "a", "after": r"\[", "before": r"\]"}), "a[]a", "1 replacements made"),
+            (
+                "a b\na\n",
+                json!({"regexp": "^a", "replace": "x"}),
+                "x b\nx\n",
+                "2 replacements made",
+            ),
+            (
+                "a b\n",
+                json!({"regexp": "(a) (b)", "replace": r"\2 \1"}),
+                "b a\n",
+                "1 replacements made",
+            ),
+            (
+                "a\n#\na\n",
+                json!({"regexp": "a", "replace": "x", "after": "#"}),
+                "a\n#\nx\n",
+                "1 replacements made",
+            ),
+            (
+                "a\n#\na\n",
+                json!({"regexp": "a", "replace": "x", "before": "#"}),
+                "x\n#\na\n",
+                "1 replacements made",
+            ),
+            (
+                "a[a]a",
+                json!({"regexp": "a", "after": r"\[", "before": r"\]"}),
+                "a[]a",
+                "1 replacements made",
+            ),
             ("a\n", json!({"regexp": "q"}), "a\n", ""),
             (
                 "a\n",
@@ -137,19 +181,34 @@ mod tests {
             );
         }
         let mut bench = Bench::new();
-        assert!(bench.failure(&MODULE, json!({"path": "/scratch/f", "regexp": "x"})).ends_with("does not exist !"));
+        assert!(
+            bench
+                .failure(&MODULE, json!({"path": "/scratch/f", "regexp": "x"}))
+                .ends_with("does not exist !")
+        );
         let escape = json!({"path": "/dev/null", "after": "^", "before": "$", "regexp": r"\.", "replace": r"\D"});
-        assert!(bench.failure(&MODULE, escape).starts_with("Unable to process replace due to error"));
+        assert!(
+            bench.failure(&MODULE, escape).starts_with("Unable to process replace due to error")
+        );
         bench.write("f", b"\xe9 two\n");
         bench.apply(&MODULE, json!({"path": "/scratch/f", "regexp": "\u{e9} two", "replace": "\u{e8}", "encoding": "latin-1"}));
         assert_eq!(std::fs::read(bench.path("f")).unwrap(), b"\xe8\n");
-        let why = bench.failure(&MODULE, json!({"path": "/scratch/f", "regexp": "x", "replace": "y", "encoding": "ascii"}));
+        let why = bench.failure(
+            &MODULE,
+            json!({"path": "/scratch/f", "regexp": "x", "replace": "y", "encoding": "ascii"}),
+        );
         assert!(why.ends_with("the text does not fit the encoding ascii"), "{why}");
         bench.write("f", b"\xe9=1\r\nx=1\r\n");
         bench.law(&MODULE, json!({"path": "/scratch/f", "regexp": "^x=1$", "replace": "x=2\ny=1"}));
         assert_eq!(std::fs::read(bench.path("f")).unwrap(), b"\xe9=1\r\nx=2\r\ny=1\r\n");
         bench.write("f", "old\n");
-        let (outcome, _) = bench.law(&MODULE, json!({"path": "/scratch/f", "regexp": "^old$", "replace": "new", "mode": "0600"}));
-        assert_eq!(returned(&outcome, "msg"), "1 replacements made and ownership, perms or SE linux context changed");
+        let (outcome, _) = bench.law(
+            &MODULE,
+            json!({"path": "/scratch/f", "regexp": "^old$", "replace": "new", "mode": "0600"}),
+        );
+        assert_eq!(
+            returned(&outcome, "msg"),
+            "1 replacements made and ownership, perms or SE linux context changed"
+        );
     }
 }

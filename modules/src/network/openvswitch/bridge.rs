@@ -49,8 +49,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let switch = Switch { timeout: args.timeout, socket: args.database_socket.as_deref() };
     let above: Vec<String> = match (&args.parent, args.vlan) {
         (Some(parent), Some(vlan)) if vlan < 4096 => vec![parent.clone(), vlan.to_string()],
-        (Some(_), None) => return Err(ModuleError::failed("missing parameter(s) required by 'parent': vlan")),
-        (_, Some(vlan)) if vlan > 4095 => return Err(ModuleError::failed(format!("vlan: {vlan} is not between 0 and 4095"))),
+        (Some(_), None) => {
+            return Err(ModuleError::failed("missing parameter(s) required by 'parent': vlan"));
+        }
+        (_, Some(vlan)) if vlan > 4095 => {
+            return Err(ModuleError::failed(format!("vlan: {vlan} is not between 0 and 4095")));
+        }
         _ => Vec::new(),
     };
     let is_there = |host: &mut Host| match switch.ask(host, &["br-exists", name])? {
@@ -60,7 +64,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let setting = |field| Setting { kind: KIND, name, field };
     if args.state == State::Absent {
-        host.converge_setting(setting("state"), &Value::Null, is_there, |_| vec![switch.command(["del-br", name])])?;
+        host.converge_setting(setting("state"), &Value::Null, is_there, |_| {
+            vec![switch.command(["del-br", name])]
+        })?;
         return Ok(Outcome::new());
     }
     let make = || switch.command(["add-br".to_string(), name.to_string()].into_iter().chain(above));
@@ -72,20 +78,36 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         false => switch.answer(host, &[verb, name], "cannot look at the bridge"),
     };
     if let Some(mode) = &args.fail_mode {
-        let observe = |host: &mut Host| ask(host, "get-fail-mode").map(|text| if text.is_empty() { Value::Null } else { text.into() });
+        let observe = |host: &mut Host| {
+            ask(host, "get-fail-mode")
+                .map(|text| if text.is_empty() { Value::Null } else { text.into() })
+        };
         let step = switch.command(["set-fail-mode", name, mode]);
         host.converge_setting(setting("fail_mode"), &Value::str(mode), observe, |_| vec![step])?;
     }
     if let Some(ids) = &args.external_ids {
-        let wanted = Value::map(ids.iter().map(|(key, value)| (key.to_string(), Value::from(value.to_string()))));
+        let wanted = Value::map(
+            ids.iter().map(|(key, value)| (key.to_string(), Value::from(value.to_string()))),
+        );
         let observe = |host: &mut Host| {
             let text = ask(host, "br-get-external-id")?;
-            Ok(Value::map(text.lines().filter_map(|line| line.split_once('=')).map(|(key, value)| (key, Value::str(value)))))
+            Ok(Value::map(
+                text.lines()
+                    .filter_map(|line| line.split_once('='))
+                    .map(|(key, value)| (key, Value::str(value))),
+            ))
         };
         let steps = |before: &Value| {
-            let gone = before.as_map().into_iter().flat_map(Map::keys).filter(|key| !ids.contains_key(*key));
-            let gone = gone.map(|key| switch.command(["br-set-external-id", name, &key.to_string()]));
-            let set = ids.iter().map(|(key, value)| switch.command(["br-set-external-id", name, &key.to_string(), &value.to_string()]));
+            let gone = before
+                .as_map()
+                .into_iter()
+                .flat_map(Map::keys)
+                .filter(|key| !ids.contains_key(*key));
+            let gone =
+                gone.map(|key| switch.command(["br-set-external-id", name, &key.to_string()]));
+            let set = ids.iter().map(|(key, value)| {
+                switch.command(["br-set-external-id", name, &key.to_string(), &value.to_string()])
+            });
             gone.chain(set).collect()
         };
         host.converge_setting(setting("external_ids"), &wanted, observe, steps)?;
@@ -93,7 +115,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if let Some(line) = &args.set {
         let more = words(line).map_err(|why| ModuleError::failed(format!("set: {why}")))?;
         let step = switch.command(["set".to_string()].into_iter().chain(more));
-        host.record(Change::new(Action::Update, KIND, name).field("set", Value::Null, line.as_str()));
+        host.record(Change::new(Action::Update, KIND, name).field(
+            "set",
+            Value::Null,
+            line.as_str(),
+        ));
         host.carry_out_quietly(&[step])?;
     }
     Ok(Outcome::new())
@@ -122,10 +148,16 @@ esac
             "timeout": 9, "database_socket": "unix:/db"});
         bench.apply(&MODULE, args);
         let said = bench.read("said").unwrap();
-        for (line, wanted) in
-            said.lines().zip(["add-br in out 7", "br-set-external-id in old", "br-set-external-id in a b", "set bridge in stp_enable=true"])
-        {
-            assert!(line.ends_with(wanted) && line.contains("unix:/db") && line.contains('9'), "{line}");
+        for (line, wanted) in said.lines().zip([
+            "add-br in out 7",
+            "br-set-external-id in old",
+            "br-set-external-id in a b",
+            "set bridge in stp_enable=true",
+        ]) {
+            assert!(
+                line.ends_with(wanted) && line.contains("unix:/db") && line.contains('9'),
+                "{line}"
+            );
         }
         assert_eq!(said.lines().count(), 4);
         assert!(bench.failure(&MODULE, json!({"bridge": "in", "parent": "out"})).contains("vlan"));

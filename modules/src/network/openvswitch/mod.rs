@@ -25,16 +25,23 @@ impl Switch<'_> {
     /// Runs a read-only `ovs-vsctl` command and returns its output, whatever the exit code.
     fn ask(&self, host: &mut Host, words: &[&str]) -> Result<Output, ModuleError> {
         if !host.has_program("ovs-vsctl") {
-            return Err(host.missing_program("ovs-vsctl", "install the package `openvswitch-switch` or `openvswitch`"));
+            return Err(host.missing_program(
+                "ovs-vsctl",
+                "install the package `openvswitch-switch` or `openvswitch`",
+            ));
         }
         host.query(&self.command(words.iter().copied()))
     }
 
-    /// Runs a read-only `ovs-vsctl` command and returns its stdout. If it fails, the error begins with `doing`.
+    /// Runs a read-only `ovs-vsctl` command and returns its stdout. If it fails, the error begins
+    /// with `doing`.
     fn answer(&self, host: &mut Host, words: &[&str], doing: &str) -> Result<String, ModuleError> {
         let output = self.ask(host, words)?;
         if !output.success() {
-            return Err(host.premature(Failure::new(format!("{doing}: {}", output.errors().trim())).with("rc", output.code)));
+            return Err(host.premature(
+                Failure::new(format!("{doing}: {}", output.errors().trim()))
+                    .with("rc", output.code),
+            ));
         }
         Ok(output.text().trim_end().to_string())
     }

@@ -12,7 +12,8 @@ choices! { pub enum State { Present = "present", Absent = "absent", Latest = "la
 choices! { pub enum Method { System = "system", User = "user" } }
 
 impl Method {
-    /// Picks the resource kind for this scope: `whole` for a system-wide installation, `own` for a user's.
+    /// Picks the resource kind for this scope: `whole` for a system-wide installation, `own` for a
+    /// user's.
     fn kind(self, whole: &'static str, own: &'static str) -> &'static str {
         if self == Method::System { whole } else { own }
     }
@@ -75,11 +76,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let after = if action == Action::Update { Value::str("the newest") } else { word(present) };
         let command = command(args, verb, &wanted);
         lines.push(command.line());
-        let change = Change::new(action, kind, wanted.label.as_str()).field("state", word(there), after);
+        let change =
+            Change::new(action, kind, wanted.label.as_str()).field("state", word(there), after);
         host.make_so(change, Value::Bool(present), |host| {
             host.carry_out_quietly(&[command])?;
             if listed(args, &["list"], host)?.iter().any(|line| wanted.is(line)) != present {
-                return Err(Failure::new(format!("{} did not converge, though flatpak reported no error", wanted.label)).into());
+                return Err(Failure::new(format!(
+                    "{} did not converge, though flatpak reported no error",
+                    wanted.label
+                ))
+                .into());
             }
             Ok(())
         })?;
@@ -102,13 +108,20 @@ struct Reference {
 }
 
 impl Reference {
-    /// Parses a name of the task into id and branch; for a URL, downloads the `flatpakref` file and reads them from it.
+    /// Parses a name of the task into id and branch; for a URL, downloads the `flatpakref` file and
+    /// reads them from it.
     fn of(name: &str, args: &Args, host: &mut Host) -> Result<Reference, ModuleError> {
         if !name.starts_with("http://") && !name.starts_with("https://") {
             let mut parts = name.split('/');
             let id = parts.next().unwrap_or_default().to_string();
             let branch = parts.nth(1).filter(|branch| !branch.is_empty()).map(str::to_string);
-            return Ok(Reference { id, branch, label: name.to_string(), told: name.to_string(), is_address: false });
+            return Ok(Reference {
+                id,
+                branch,
+                label: name.to_string(),
+                told: name.to_string(),
+                is_address: false,
+            });
         }
         // For a removal, the file may no longer exist. Fall back to its file name as the ID.
         let text = match host.download(name) {
@@ -116,7 +129,11 @@ impl Reference {
             Err(_) if args.state == State::Absent => String::new(),
             Err(halt) => return Err(halt),
         };
-        let value = |key: &str| text.lines().find_map(|line| line.strip_prefix(key)).map(|value| value.trim().to_string());
+        let value = |key: &str| {
+            text.lines()
+                .find_map(|line| line.strip_prefix(key))
+                .map(|value| value.trim().to_string())
+        };
         let file = name.rsplit('/').next().unwrap_or(name).trim_end_matches(".flatpakref");
         let id = value("Name=").unwrap_or_else(|| file.to_string());
         let branch = value("Branch=");
@@ -124,16 +141,23 @@ impl Reference {
         Ok(Reference { id, branch, label, told: name.to_string(), is_address: true })
     }
 
-    /// Returns true if an `ID BRANCH` line of flatpak's listing has this id and, if one is given, this branch.
+    /// Returns true if an `ID BRANCH` line of flatpak's listing has this id and, if one is given,
+    /// this branch.
     fn is(&self, line: &str) -> bool {
         let mut words = line.split_whitespace();
-        words.next() == Some(self.id.as_str()) && self.branch.as_ref().is_none_or(|branch| words.next() == Some(branch))
+        words.next() == Some(self.id.as_str())
+            && self.branch.as_ref().is_none_or(|branch| words.next() == Some(branch))
     }
 }
 
 /// Builds a non-interactive `flatpak` command.
 fn command(args: &Args, verb: &str, what: &Reference) -> Command {
-    let mut argv = vec![args.executable.clone(), verb.to_string(), format!("--{}", args.method.word()), "--noninteractive".to_string()];
+    let mut argv = vec![
+        args.executable.clone(),
+        verb.to_string(),
+        format!("--{}", args.method.word()),
+        "--noninteractive".to_string(),
+    ];
     argv.extend((args.no_dependencies && verb != "uninstall").then(|| "--no-deps".to_string()));
     // Only `install` accepts URLs, which specify their own remote.
     argv.extend((verb == "install" && !what.is_address).then(|| args.remote.clone()));
@@ -144,7 +168,10 @@ fn command(args: &Args, verb: &str, what: &Reference) -> Command {
 /// Runs a listing subcommand of flatpak, such as `list`, and returns its `ID BRANCH` lines.
 fn listed(args: &Args, verb: &[&str], host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let method = format!("--{}", args.method.word());
-    let argv = [args.executable.as_str()].into_iter().chain(verb.iter().copied()).chain([&method, "--columns=application,branch"]);
+    let argv = [args.executable.as_str()]
+        .into_iter()
+        .chain(verb.iter().copied())
+        .chain([&method, "--columns=application,branch"]);
     let output = host.query(&Command::new(argv))?.require("flatpak cannot list what there is")?;
     Ok(output.text().lines().map(str::to_string).collect())
 }
@@ -187,8 +214,14 @@ esac
         let (all, one) = (json!({"name": ["org.a.Base", "org.a.App"]}), "org.a.App");
         assert_eq!(does(all), "install --system --noninteractive flathub org.a.App\n");
         assert_eq!(does(json!({"name": one, "state": "latest"})), "");
-        assert_eq!(does(json!({"name": "org.a.Base//24"})), "install --system --noninteractive flathub org.a.Base//24\n");
-        assert_eq!(does(json!({"name": one, "state": "absent", "method": "user"})), "uninstall --user --noninteractive org.a.App\n");
+        assert_eq!(
+            does(json!({"name": "org.a.Base//24"})),
+            "install --system --noninteractive flathub org.a.Base//24\n"
+        );
+        assert_eq!(
+            does(json!({"name": one, "state": "absent", "method": "user"})),
+            "uninstall --user --noninteractive org.a.App\n"
+        );
         let more = json!({"name": one, "remote": "own", "no_dependencies": true, "method": "user"});
         assert_eq!(does(more), "install --user --noninteractive --no-deps own org.a.App\n");
     }

@@ -52,13 +52,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let flatpak = |words: &[&str]| {
         let method = format!("--{}", args.method.word());
-        Command::new([args.executable.as_str(), words[0], &method].into_iter().chain(words[1..].iter().copied()))
+        Command::new(
+            [args.executable.as_str(), words[0], &method]
+                .into_iter()
+                .chain(words[1..].iter().copied()),
+        )
     };
     let mut steps = Vec::new();
     let action = match (&before, present) {
         (Value::Null, _) => {
             let Some(address) = &args.flatpakrepo_url else {
-                return Err(ModuleError::failed("state is present but all of the following are missing: flatpakrepo_url"));
+                return Err(ModuleError::failed(
+                    "state is present but all of the following are missing: flatpakrepo_url",
+                ));
             };
             steps.push(flatpak(&["remote-add", &args.name, address]));
             Action::Create
@@ -70,10 +76,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     };
     if present && (before != Value::Null || !args.enabled) {
-        steps.push(flatpak(&["remote-modify", if args.enabled { "--enable" } else { "--disable" }, &args.name]));
+        steps.push(flatpak(&[
+            "remote-modify",
+            if args.enabled { "--enable" } else { "--disable" },
+            &args.name,
+        ]));
     }
     let lines = steps.iter().map(Command::line).collect::<Vec<_>>().join("; ");
-    let change = Change::new(action, kind, args.name.as_str()).field("state", before, after.clone());
+    let change =
+        Change::new(action, kind, args.name.as_str()).field("state", before, after.clone());
     host.make_so(change, after, |host| host.carry_out_quietly(&steps))?;
     Ok(Outcome::new().with("command", lines))
 }
@@ -81,11 +92,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Returns the remote's current state: `enabled`, `disabled`, or null if it does not exist.
 fn remote_state(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
     let method = format!("--{}", args.method.word());
-    let argv = [args.executable.as_str(), "remotes", &method, "--show-disabled", "--columns=name,options"];
+    let argv =
+        [args.executable.as_str(), "remotes", &method, "--show-disabled", "--columns=name,options"];
     let text = host.query(&Command::new(argv))?.require("flatpak cannot list its remotes")?.text();
     let line = text.lines().find(|line| line.split_whitespace().next() == Some(args.name.as_str()));
     let options = line.map(|line| line.split_whitespace().nth(1).unwrap_or_default());
-    Ok(options.map_or(Value::Null, |options| Value::str(if options.split(',').any(|o| o == "disabled") { "disabled" } else { "enabled" })))
+    Ok(options.map_or(Value::Null, |options| {
+        Value::str(if options.split(',').any(|o| o == "disabled") { "disabled" } else { "enabled" })
+    }))
 }
 
 #[cfg(test)]
@@ -121,7 +135,14 @@ esac >"$here/remotes"
         assert_eq!(does(new(false)), "remote-modify --system --disable own\n");
         assert_eq!(does(new(true)), "remote-modify --system --enable own\n");
         assert_eq!(does(json!({"state": "absent"})), "remote-delete --system --force own\n");
-        assert_eq!(does(new(false)), "remote-add --system own http://a/b.flatpakrepo\nremote-modify --system --disable own\n");
-        assert!(bench.failure(&MODULE, json!({"name": "other", "executable": "/scratch/flatpak"})).contains("flatpakrepo_url"));
+        assert_eq!(
+            does(new(false)),
+            "remote-add --system own http://a/b.flatpakrepo\nremote-modify --system --disable own\n"
+        );
+        assert!(
+            bench
+                .failure(&MODULE, json!({"name": "other", "executable": "/scratch/flatpak"}))
+                .contains("flatpakrepo_url")
+        );
     }
 }

@@ -56,14 +56,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         State::Latest | State::Upgraded => Wanted::Latest,
         State::Absent | State::Removed | State::Uninstalled => Wanted::Absent,
     };
-    let mut install: Vec<String> = args.install_options.iter().map(|option| dashed(option)).collect();
+    let mut install: Vec<String> =
+        args.install_options.iter().map(|option| dashed(option)).collect();
     if args.accept_external_apps {
         // brew(1): `--adopt` takes over an identical application and leaves others alone.
         install.push("--adopt".into());
     }
     let options = Options { install: &install, upgrade: &greedy };
     for name in &args.name {
-        let list = if brew.converge("--cask", name, wanted, &options, host)? { &mut changed } else { &mut unchanged };
+        let list = if brew.converge("--cask", name, wanted, &options, host)? {
+            &mut changed
+        } else {
+            &mut unchanged
+        };
         list.push(name.clone());
     }
     Ok(told(changed, unchanged))
@@ -89,9 +94,18 @@ mod tests {
             bench.law(&MODULE, args);
             bench.read("log").unwrap_or_default()
         };
-        assert_eq!(does(json!({"name": "firefox", "accept_external_apps": true})), "install --cask --adopt firefox\n");
-        assert_eq!(does(json!({"name": "alfred", "state": "upgraded", "greedy": true})), "upgrade --cask --greedy alfred\n");
+        assert_eq!(
+            does(json!({"name": "firefox", "accept_external_apps": true})),
+            "install --cask --adopt firefox\n"
+        );
+        assert_eq!(
+            does(json!({"name": "alfred", "state": "upgraded", "greedy": true})),
+            "upgrade --cask --greedy alfred\n"
+        );
         assert_eq!(does(json!({"upgrade_all": true})), "");
-        assert_eq!(does(json!({"name": ["alfred", "firefox"], "state": "absent"})), "uninstall --cask alfred\nuninstall --cask firefox\n");
+        assert_eq!(
+            does(json!({"name": ["alfred", "firefox"], "state": "absent"})),
+            "uninstall --cask alfred\nuninstall --cask firefox\n"
+        );
     }
 }

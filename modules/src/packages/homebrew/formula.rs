@@ -57,20 +57,26 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         State::Unlinked => Wanted::Unlinked,
         State::Absent | State::Removed | State::Uninstalled => Wanted::Absent,
     };
-    let mut install: Vec<String> = args.install_options.iter().map(|option| dashed(option)).collect();
+    let mut install: Vec<String> =
+        args.install_options.iter().map(|option| dashed(option)).collect();
     if args.state == State::Head {
         install.push("--HEAD".into());
     }
     let upgrade: Vec<String> = args.upgrade_options.iter().map(|option| dashed(option)).collect();
     let options = Options { install: &install, upgrade: &upgrade };
     for name in &args.name {
-        let list = if brew.converge("--formula", name, wanted, &options, host)? { &mut changed } else { &mut unchanged };
+        let list = if brew.converge("--formula", name, wanted, &options, host)? {
+            &mut changed
+        } else {
+            &mut unchanged
+        };
         list.push(name.clone());
     }
     Ok(told(changed, unchanged))
 }
 
-/// Prefixes an option with `--` unless it begins with a dash: most playbooks write options without them.
+/// Prefixes an option with `--` unless it begins with a dash: most playbooks write options without
+/// them.
 pub(super) fn dashed(option: &str) -> String {
     if option.starts_with('-') { option.to_owned() } else { format!("--{option}") }
 }
@@ -95,7 +101,10 @@ mod tests {
             bench.law(&MODULE, args);
             bench.read("log").unwrap_or_default()
         };
-        assert_eq!(does(json!({"name": ["jq", "git"], "install_options": ["quiet"]})), "install --formula --quiet jq\n");
+        assert_eq!(
+            does(json!({"name": ["jq", "git"], "install_options": ["quiet"]})),
+            "install --formula --quiet jq\n"
+        );
         assert_eq!(
             does(json!({"name": ["jq", "git"], "state": "latest", "upgrade_options": ["--force"]})),
             "upgrade --formula --force git\n"
@@ -103,8 +112,15 @@ mod tests {
         assert_eq!(does(json!({"name": "jq", "state": "unlinked"})), "unlink jq\n");
         assert_eq!(does(json!({"name": "jq", "state": "linked"})), "link jq\n");
         assert_eq!(does(json!({"upgrade_all": true})), "upgrade --formula\n");
-        assert_eq!(does(json!({"name": ["jq", "nosuch"], "state": "absent"})), "uninstall --formula jq\n");
+        assert_eq!(
+            does(json!({"name": ["jq", "nosuch"], "state": "absent"})),
+            "uninstall --formula jq\n"
+        );
         assert_eq!(does(json!({"name": "jq", "state": "head"})), "install --formula --HEAD jq\n");
-        assert!(bench.failure(&MODULE, json!({"name": "nosuch", "path": "/scratch"})).contains("no formula called nosuch"));
+        assert!(
+            bench
+                .failure(&MODULE, json!({"name": "nosuch", "path": "/scratch"}))
+                .contains("no formula called nosuch")
+        );
     }
 }

@@ -43,10 +43,15 @@ enum Wanted {
 
 impl Brew {
     fn find(path: &str, host: &mut Host) -> Result<Brew, ModuleError> {
-        let places = path.split(':').filter(|folder| !folder.is_empty()).map(|folder| format!("{}/brew", folder.trim_end_matches('/')));
+        let places = path
+            .split(':')
+            .filter(|folder| !folder.is_empty())
+            .map(|folder| format!("{}/brew", folder.trim_end_matches('/')));
         match places.chain(["brew".to_owned()]).find(|program| host.has_program(program)) {
             Some(program) => Ok(Brew { program }),
-            None => Err(host.missing_program("brew", "https://brew.sh tells how to install Homebrew")),
+            None => {
+                Err(host.missing_program("brew", "https://brew.sh tells how to install Homebrew"))
+            }
         }
     }
 
@@ -64,13 +69,19 @@ impl Brew {
 
     /// Queries `brew info` for a package. Returns `None` if there is no such package. `kind` is
     /// `--cask` or `--formula`.
-    fn known(&self, kind: &str, name: &str, host: &mut Host) -> Result<Option<PackageInfo>, ModuleError> {
+    fn known(
+        &self,
+        kind: &str,
+        name: &str,
+        host: &mut Host,
+    ) -> Result<Option<PackageInfo>, ModuleError> {
         let output = host.query(&self.look(&["info", "--json=v2", kind, name]))?;
         if !output.success() && String::from_utf8_lossy(&output.stderr).contains("No available ") {
             return Ok(None);
         }
         let output = output.require(&format!("brew tells nothing of {name}"))?;
-        let all: Json = serde_json::from_slice(&output.stdout).map_err(|e| ModuleError::failed(format!("brew wrote no JSON: {e}")))?;
+        let all: Json = serde_json::from_slice(&output.stdout)
+            .map_err(|e| ModuleError::failed(format!("brew wrote no JSON: {e}")))?;
         let first = |list: &str| all.get(list).and_then(|list| list.get(0)).cloned();
         Ok(match kind {
             "--cask" => first("casks").map(|cask| parse_cask(&cask)),
@@ -79,7 +90,14 @@ impl Brew {
     }
 
     /// Brings one package into the wanted state. Returns true if something changed.
-    fn converge(&self, kind: &str, name: &str, wanted: Wanted, options: &Options<'_>, host: &mut Host) -> Result<bool, ModuleError> {
+    fn converge(
+        &self,
+        kind: &str,
+        name: &str,
+        wanted: Wanted,
+        options: &Options<'_>,
+        host: &mut Host,
+    ) -> Result<bool, ModuleError> {
         let resource = if kind == "--cask" { "cask" } else { "formula" };
         let planned = host.remembered(resource, name);
         let known = self.known(kind, name, host)?;
@@ -88,7 +106,9 @@ impl Brew {
                 return Ok(false);
             }
             let failure = Failure::new(format!("there is no {resource} called {name}"));
-            return Err(failure.hint(format!("`brew search {name}` finds similar ones; its tap may be missing")).into());
+            return Err(failure
+                .hint(format!("`brew search {name}` finds similar ones; its tap may be missing"))
+                .into());
         };
         let is_planned = planned.is_some();
         let before = match planned {
@@ -97,10 +117,16 @@ impl Brew {
         };
         let is_there = before != Value::Null;
         let (verb, action, after) = match wanted {
-            Wanted::Present | Wanted::Latest if !is_there => ("install", Action::Create, Value::str(&known.newest)),
-            Wanted::Latest if known.outdated && !is_planned => ("upgrade", Action::Update, Value::str(&known.newest)),
+            Wanted::Present | Wanted::Latest if !is_there => {
+                ("install", Action::Create, Value::str(&known.newest))
+            }
+            Wanted::Latest if known.outdated && !is_planned => {
+                ("upgrade", Action::Update, Value::str(&known.newest))
+            }
             Wanted::Absent if is_there => ("uninstall", Action::Delete, Value::Null),
-            Wanted::Linked | Wanted::Unlinked => return self.link(name, wanted == Wanted::Linked, is_there, &known, host),
+            Wanted::Linked | Wanted::Unlinked => {
+                return self.link(name, wanted == Wanted::Linked, is_there, &known, host);
+            }
             _ => return Ok(false),
         };
         let given = match verb {
@@ -117,43 +143,77 @@ impl Brew {
         Ok(true)
     }
 
-    /// Links an installed formula if `wanted` is true, else unlinks it. Returns true if something changed.
-    fn link(&self, name: &str, wanted: bool, is_there: bool, known: &PackageInfo, host: &mut Host) -> Result<bool, ModuleError> {
+    /// Links an installed formula if `wanted` is true, else unlinks it. Returns true if something
+    /// changed.
+    fn link(
+        &self,
+        name: &str,
+        wanted: bool,
+        is_there: bool,
+        known: &PackageInfo,
+        host: &mut Host,
+    ) -> Result<bool, ModuleError> {
         if !is_there {
-            return Err(Failure::new(format!("{name} is not installed")).hint("`state: present` installs it").into());
+            return Err(Failure::new(format!("{name} is not installed"))
+                .hint("`state: present` installs it")
+                .into());
         }
-        let linked = host.remembered("link of the formula", name).map_or(known.linked, |planned| planned.truthy());
+        let linked = host
+            .remembered("link of the formula", name)
+            .map_or(known.linked, |planned| planned.truthy());
         if linked == wanted {
             return Ok(false);
         }
         let command = self.act(&[if wanted { "link" } else { "unlink" }, name]);
-        let change = Change::new(Action::Update, "link of the formula", name).field("linked", linked, wanted);
+        let change = Change::new(Action::Update, "link of the formula", name)
+            .field("linked", linked, wanted);
         host.make_so(change, Value::Bool(wanted), |host| host.carry_out_quietly(&[command]))?;
         Ok(true)
     }
 
     /// Upgrades all outdated packages and returns their names.
-    fn upgrade_all(&self, kind: &str, options: &[String], host: &mut Host) -> Result<Vec<String>, ModuleError> {
-        let greedy: Vec<&str> = options.iter().map(String::as_str).filter(|option| option.starts_with("--greedy")).collect();
-        let output = host.query(&self.look(&[&["outdated", "--json=v2", kind], &greedy[..]].concat()))?;
+    fn upgrade_all(
+        &self,
+        kind: &str,
+        options: &[String],
+        host: &mut Host,
+    ) -> Result<Vec<String>, ModuleError> {
+        let greedy: Vec<&str> = options
+            .iter()
+            .map(String::as_str)
+            .filter(|option| option.starts_with("--greedy"))
+            .collect();
+        let output =
+            host.query(&self.look(&[&["outdated", "--json=v2", kind], &greedy[..]].concat()))?;
         let output = output.require("brew does not tell what is outdated")?;
-        let all: Json = serde_json::from_slice(&output.stdout).map_err(|e| ModuleError::failed(format!("brew wrote no JSON: {e}")))?;
-        let (list, resource) = if kind == "--cask" { ("casks", "cask") } else { ("formulae", "formula") };
+        let all: Json = serde_json::from_slice(&output.stdout)
+            .map_err(|e| ModuleError::failed(format!("brew wrote no JSON: {e}")))?;
+        let (list, resource) =
+            if kind == "--cask" { ("casks", "cask") } else { ("formulae", "formula") };
         let text = |json: Option<&Json>| json.and_then(Json::as_str).unwrap_or_default().to_owned();
         let mut names = Vec::new();
         for one in all.get(list).and_then(Json::as_array).into_iter().flatten() {
             let name = text(one.get("name"));
-            if one.get("pinned").and_then(Json::as_bool) == Some(true) || host.remembered(resource, &name).is_some() {
+            if one.get("pinned").and_then(Json::as_bool) == Some(true)
+                || host.remembered(resource, &name).is_some()
+            {
                 continue;
             }
-            let installed = text(one.get("installed_versions").and_then(|versions| versions.as_array()?.last()));
+            let installed = text(
+                one.get("installed_versions").and_then(|versions| versions.as_array()?.last()),
+            );
             let newest = text(one.get("current_version"));
-            host.record(Change::new(Action::Update, resource, name.as_str()).field("version", installed, newest.as_str()));
+            host.record(Change::new(Action::Update, resource, name.as_str()).field(
+                "version",
+                installed,
+                newest.as_str(),
+            ));
             host.foresee(resource, &name, Value::str(&newest));
             names.push(name);
         }
         if !names.is_empty() {
-            let words: Vec<&str> = ["upgrade", kind].into_iter().chain(options.iter().map(String::as_str)).collect();
+            let words: Vec<&str> =
+                ["upgrade", kind].into_iter().chain(options.iter().map(String::as_str)).collect();
             host.carry_out_quietly(&[self.act(&words)])?;
         }
         Ok(names)
@@ -178,7 +238,11 @@ fn text(json: &Json, path: &str) -> Option<String> {
 
 /// Reads the state of a formula from its entry in `brew info --json=v2`.
 fn parse_formula(formula: &Json) -> PackageInfo {
-    let kept = formula.get("installed").and_then(Json::as_array).and_then(|all| all.last()).and_then(|last| text(last, "/version"));
+    let kept = formula
+        .get("installed")
+        .and_then(Json::as_array)
+        .and_then(|all| all.last())
+        .and_then(|last| text(last, "/version"));
     let linked = text(formula, "/linked_keg");
     // A formula that changed without a new upstream version has a revision.
     let revision = formula.get("revision").and_then(Json::as_u64).filter(|revision| *revision > 0);
@@ -204,7 +268,10 @@ fn parse_cask(cask: &Json) -> PackageInfo {
 /// Builds the result, which lists the changed and unchanged packages.
 fn told(changed: Vec<String>, unchanged: Vec<String>) -> Outcome {
     let message = format!("{} changed, {} unchanged", changed.len(), unchanged.len());
-    Outcome::new().with("msg", message).with("changed_pkgs", changed).with("unchanged_pkgs", unchanged)
+    Outcome::new()
+        .with("msg", message)
+        .with("changed_pkgs", changed)
+        .with("unchanged_pkgs", unchanged)
 }
 
 #[cfg(test)]

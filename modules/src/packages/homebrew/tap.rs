@@ -39,8 +39,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         // `brew tap` lists names in lower case and without the `homebrew-` prefix.
         let short = name.to_lowercase().replace("/homebrew-", "/");
         let observe = |host: &mut Host| {
-            let listed = host.query(&brew.look(&["tap"]))?.require("brew does not list its taps")?.text();
-            Ok(if listed.lines().any(|line| line.trim() == short) { there.clone() } else { Value::Null })
+            let listed =
+                host.query(&brew.look(&["tap"]))?.require("brew does not list its taps")?.text();
+            Ok(if listed.lines().any(|line| line.trim() == short) {
+                there.clone()
+            } else {
+                Value::Null
+            })
         };
         let present = args.state == State::Present;
         let words = |_: &Value| {
@@ -49,7 +54,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             vec![brew.act(&words)]
         };
         let wanted = if present { there.clone() } else { Value::Null };
-        host.converge_setting(Setting { kind: "tap", name, field: "state" }, &wanted, observe, words)?;
+        host.converge_setting(
+            Setting { kind: "tap", name, field: "state" },
+            &wanted,
+            observe,
+            words,
+        )?;
     }
     Ok(Outcome::new())
 }
@@ -78,6 +88,10 @@ mod tests {
             "tap shop/tools https://git.example.org/t.git\n"
         );
         assert_eq!(does(json!({"name": "shop/tools", "state": "absent"})), "untap shop/tools\n");
-        assert!(bench.failure(&MODULE, json!({"name": ["a/b", "c/d"], "url": "x", "path": "/scratch"})).contains("single tap"));
+        assert!(
+            bench
+                .failure(&MODULE, json!({"name": ["a/b", "c/d"], "url": "x", "path": "/scratch"}))
+                .contains("single tap")
+        );
     }
 }

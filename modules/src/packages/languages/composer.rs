@@ -59,10 +59,14 @@ const NOTHING_TO_DO: &str = "Nothing to install, update or remove";
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.command.contains(char::is_whitespace) {
-        return Err(ModuleError::failed("Use the 'arguments' param for passing arguments with the 'command'"));
+        return Err(ModuleError::failed(
+            "Use the 'arguments' param for passing arguments with the 'command'",
+        ));
     }
     if args.working_dir.is_none() && !args.global_command {
-        return Err(ModuleError::failed("global_command is False but all of the following are missing: working_dir"));
+        return Err(ModuleError::failed(
+            "global_command is False but all of the following are missing: working_dir",
+        ));
     }
     if args.composer_executable.is_none() && !host.has_program("composer") {
         return Err(host.missing_program("composer", "install the package `composer`"));
@@ -75,16 +79,22 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             None => Failure::new(format!("there is no folder {}", folder.display())).into(),
         });
     }
-    let words = words(&args.arguments).map_err(|why| ModuleError::failed(format!("arguments: {why}")))?;
+    let words =
+        words(&args.arguments).map_err(|why| ModuleError::failed(format!("arguments: {why}")))?;
     let options = options(args, host)?;
     let command = command(args, &words, &options, false);
     // Ignore a failed dry run: the real run reports the error.
     let foretold = match args.command.as_str() {
-        "install" | "update" => Some(host.query(&self::command(args, &words, &options, true))?).filter(Output::success),
+        "install" | "update" => {
+            Some(host.query(&self::command(args, &words, &options, true))?).filter(Output::success)
+        }
         _ => None,
     };
     let text = foretold.as_ref().map(said).unwrap_or_default();
-    if text.contains(NOTHING_TO_DO) || matches!(args.command.as_str(), "require" | "remove") && is_satisfied(args, &words, host)? {
+    if text.contains(NOTHING_TO_DO)
+        || matches!(args.command.as_str(), "require" | "remove")
+            && is_satisfied(args, &words, host)?
+    {
         let text = if text.is_empty() { NOTHING_TO_DO.to_string() } else { text };
         return Ok(Outcome::new().with("msg", one_line(&text)).with("stdout", text));
     }
@@ -92,8 +102,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let output = if steps.is_empty() {
         host.execute(&command)?
     } else {
-        let folder = args.working_dir.as_ref().map_or_else(|| "global".to_string(), |folder| folder.display().to_string());
-        let change = Change::new(Action::Update, "composer project", folder).field("libraries", Value::Null, steps);
+        let folder = args
+            .working_dir
+            .as_ref()
+            .map_or_else(|| "global".to_string(), |folder| folder.display().to_string());
+        let change = Change::new(Action::Update, "composer project", folder).field(
+            "libraries",
+            Value::Null,
+            steps,
+        );
         host.unpredicted(change);
         host.perform(&command)?
     };
@@ -102,7 +119,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let text = said(&output);
     if !output.success() {
-        return Err(Failure::new(format!("`{}` failed: {}", command.line(), one_line(&text))).with("stdout", text).into());
+        return Err(Failure::new(format!("`{}` failed: {}", command.line(), one_line(&text)))
+            .with("stdout", text)
+            .into());
     }
     if text.contains(NOTHING_TO_DO) {
         host.take_back();
@@ -125,9 +144,13 @@ fn one_line(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-/// Returns the start of the command line that runs Composer, through the task's `php` if one is given.
+/// Returns the start of the command line that runs Composer, through the task's `php` if one is
+/// given.
 fn program(args: &Args) -> Vec<String> {
-    let composer = args.composer_executable.as_ref().map_or_else(|| "composer".to_string(), |path| path.display().to_string());
+    let composer = args
+        .composer_executable
+        .as_ref()
+        .map_or_else(|| "composer".to_string(), |path| path.display().to_string());
     match &args.executable {
         // PHP needs the full path of `composer`, so look it up in a shell.
         Some(php) if args.composer_executable.is_none() => {
@@ -146,11 +169,20 @@ fn program(args: &Args) -> Vec<String> {
 
 /// Queries `composer help` for the names of the options that the task's command accepts.
 fn options(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
-    let argv = program(args).into_iter().chain(["help", &args.command, "--format=json", "--no-interaction"].map(str::to_string));
-    let output = host.query(&Command::new(argv))?.require(&format!("Composer has no command `{}`", args.command))?;
+    let argv = program(args)
+        .into_iter()
+        .chain(["help", &args.command, "--format=json", "--no-interaction"].map(str::to_string));
+    let output = host
+        .query(&Command::new(argv))?
+        .require(&format!("Composer has no command `{}`", args.command))?;
     let text = output.text();
     let json: Json = serde_json::from_str(&text[text.find('{').unwrap_or(0)..]).unwrap_or_default();
-    Ok(json["definition"]["options"].as_object().into_iter().flatten().map(|(name, _)| name.clone()).collect())
+    Ok(json["definition"]["options"]
+        .as_object()
+        .into_iter()
+        .flatten()
+        .map(|(name, _)| name.clone())
+        .collect())
 }
 
 /// Builds the Composer command with the arguments `words` and those of the task's flags that are in
@@ -191,22 +223,42 @@ fn is_satisfied(args: &Args, given: &[String], host: &mut Host) -> Result<bool, 
     let folder = match args.working_dir.as_ref().filter(|_| !args.global_command) {
         Some(folder) => folder.clone(),
         None => {
-            let home = program(args).into_iter().chain(["config", "--global", "home"].map(str::to_string));
-            PathBuf::from(host.query(&Command::new(home))?.require("Composer does not tell its own folder")?.text().trim())
+            let home =
+                program(args).into_iter().chain(["config", "--global", "home"].map(str::to_string));
+            PathBuf::from(
+                host.query(&Command::new(home))?
+                    .require("Composer does not tell its own folder")?
+                    .text()
+                    .trim(),
+            )
         }
     };
     let mut read = |path: &Path| -> Result<Json, ModuleError> {
-        Ok(host.files().read(path)?.and_then(|bytes| serde_json::from_slice(&bytes).ok()).unwrap_or_default())
+        Ok(host
+            .files()
+            .read(path)?
+            .and_then(|bytes| serde_json::from_slice(&bytes).ok())
+            .unwrap_or_default())
     };
-    let (wanted, installed) = (read(&folder.join("composer.json"))?, read(&folder.join("vendor/composer/installed.json"))?);
+    let (wanted, installed) = (
+        read(&folder.join("composer.json"))?,
+        read(&folder.join("vendor/composer/installed.json"))?,
+    );
     let libraries: Vec<&String> = given.iter().filter(|word| !word.starts_with('-')).collect();
-    let is_there = |name: &str| installed["packages"].as_array().into_iter().flatten().any(|one| one["name"] == name);
+    let is_there = |name: &str| {
+        installed["packages"].as_array().into_iter().flatten().any(|one| one["name"] == name)
+    };
     let fits = |library: &&String| {
-        let (name, version) = library.split_once([':', '=']).map_or((library.as_str(), None), |(name, version)| (name, Some(version)));
+        let (name, version) = library
+            .split_once([':', '='])
+            .map_or((library.as_str(), None), |(name, version)| (name, Some(version)));
         let asked = ["require", "require-dev"].iter().find_map(|list| wanted[list][name].as_str());
         match args.command.as_str() {
             "remove" => asked.is_none(),
-            _ => is_there(name) && asked.is_some_and(|asked| version.is_none_or(|version| version == asked)),
+            _ => {
+                is_there(name)
+                    && asked.is_some_and(|asked| version.is_none_or(|version| version == asked))
+            }
         }
     };
     Ok(!libraries.is_empty() && libraries.iter().all(fits))
@@ -235,7 +287,10 @@ esac
         bench.program("composer", COMPOSER);
         let args = json!({"working_dir": "/scratch", "composer_executable": "/scratch/composer"});
         let (outcome, changes) = bench.law(&MODULE, args);
-        assert_eq!((changes.len(), returned(&outcome, "msg").as_str()), (1, "- Installing me/lib (1.0.0)"));
+        assert_eq!(
+            (changes.len(), returned(&outcome, "msg").as_str()),
+            (1, "- Installing me/lib (1.0.0)")
+        );
     }
 
     #[test]
@@ -255,7 +310,11 @@ esac
             let args = json!({
                 "working_dir": "/scratch", "composer_executable": "/scratch/composer", "command": command, "arguments": library
             });
-            assert_eq!(bench.run(false, &MODULE, args).changes.len(), changes, "{command} {library}");
+            assert_eq!(
+                bench.run(false, &MODULE, args).changes.len(),
+                changes,
+                "{command} {library}"
+            );
             bench.host.forget();
         }
     }

@@ -61,7 +61,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(ModuleError::failed("install_dir requires user_install=false"));
     }
     if args.gem_source.is_some() && args.state == State::Latest {
-        return Err(ModuleError::failed("Cannot maintain state=latest when installing from local source"));
+        return Err(ModuleError::failed(
+            "Cannot maintain state=latest when installing from local source",
+        ));
     }
     if args.executable.is_none() && !host.has_program("gem") {
         return Err(host.missing_program("gem", "install the package `ruby` or `rubygems`"));
@@ -71,7 +73,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some(planned) => planned,
         None => Value::from(installed(args, host)?),
     };
-    let there: Vec<String> = before.as_list().unwrap_or_default().iter().map(ToString::to_string).collect();
+    let there: Vec<String> =
+        before.as_list().unwrap_or_default().iter().map(ToString::to_string).collect();
     let newest = if args.state == State::Latest { newest(args, host)? } else { None };
     let wanted = args.version.clone().or(newest);
     let outcome = match &wanted {
@@ -86,8 +89,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let (action, after, left) = match args.state {
         State::Absent => (Action::Delete, Value::Null, Vec::new()),
         _ => {
-            let version = wanted.map_or_else(|| Value::unknown("the version that gem chooses"), Value::from);
-            (if there.is_empty() { Action::Create } else { Action::Update }, version.clone(), vec![version])
+            let version =
+                wanted.map_or_else(|| Value::unknown("the version that gem chooses"), Value::from);
+            (
+                if there.is_empty() { Action::Create } else { Action::Update },
+                version.clone(),
+                vec![version],
+            )
         }
     };
     let command = if args.state == State::Absent { uninstall(args) } else { install(args) };
@@ -98,7 +106,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Returns the start of a command line: `gem VERB`, with `--norc` if the task asks for it.
 fn program(args: &Args, verb: &str) -> Vec<String> {
-    let program = args.executable.as_ref().map_or_else(|| "gem".to_string(), |path| path.display().to_string());
+    let program = args
+        .executable
+        .as_ref()
+        .map_or_else(|| "gem".to_string(), |path| path.display().to_string());
     let norc = args.norc.then(|| "--norc".to_string());
     [program, verb.to_string()].into_iter().chain(norc).collect()
 }
@@ -107,8 +118,9 @@ fn program(args: &Args, verb: &str) -> Vec<String> {
 fn installed(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     // List all gems, so that other tasks can reuse the cached output.
     let argv = program(args, "list").into_iter().chain(["--local".to_string()]);
-    let output =
-        host.query_once(&Command { environment: home(args), ..Command::new(argv) })?.require("gem cannot list what is installed")?;
+    let output = host
+        .query_once(&Command { environment: home(args), ..Command::new(argv) })?
+        .require("gem cannot list what is installed")?;
     Ok(parse_versions(&output.text(), &args.name))
 }
 
@@ -118,14 +130,25 @@ fn newest(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
     argv.extend(["--remote".to_string(), format!("^{}$", args.name)]);
     argv.extend(args.repository.iter().flat_map(|source| ["--source".to_string(), source.clone()]));
     argv.extend(args.pre_release.then(|| "--prerelease".to_string()));
-    let output = host.query_once(&Command::new(argv))?.require("gem cannot ask for the newest version")?;
+    let output =
+        host.query_once(&Command::new(argv))?.require("gem cannot ask for the newest version")?;
     Ok(parse_versions(&output.text(), &args.name).into_iter().next())
 }
 
-/// Returns the versions of the gem `name` from its line in `gem list`: `NAME (1.2.0 ruby, default: 1.1.0)`.
+/// Returns the versions of the gem `name` from its line in `gem list`:
+/// `NAME (1.2.0 ruby, default: 1.1.0)`.
 fn parse_versions(text: &str, name: &str) -> Vec<String> {
-    let line = text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(" (")?.strip_suffix(')'));
-    let version = |part: &str| part.trim().trim_start_matches("default: ").split(' ').next().unwrap_or_default().to_string();
+    let line = text
+        .lines()
+        .find_map(|line| line.strip_prefix(name)?.strip_prefix(" (")?.strip_suffix(')'));
+    let version = |part: &str| {
+        part.trim()
+            .trim_start_matches("default: ")
+            .split(' ')
+            .next()
+            .unwrap_or_default()
+            .to_string()
+    };
     line.into_iter().flat_map(|versions| versions.split(',')).map(version).collect()
 }
 
@@ -144,7 +167,11 @@ fn install(args: &Args) -> Command {
     ] {
         argv.extend(on.then(|| option.to_string()));
     }
-    argv.push(args.gem_source.as_ref().map_or_else(|| args.name.clone(), |path| path.display().to_string()));
+    argv.push(
+        args.gem_source
+            .as_ref()
+            .map_or_else(|| args.name.clone(), |path| path.display().to_string()),
+    );
     if let Some(flags) = &args.build_flags {
         argv.push("--".into());
         argv.extend(words(flags).unwrap_or_else(|_| vec![flags.clone()]));
@@ -168,12 +195,20 @@ fn uninstall(args: &Args) -> Command {
 /// Returns the options `--install-dir` and `--bindir` with their values, if the task sets them.
 fn folder_options(args: &Args) -> impl Iterator<Item = String> {
     let given = [("--install-dir", &args.install_dir), ("--bindir", &args.bindir)];
-    given.into_iter().filter_map(|(option, folder)| Some([option.to_string(), folder.as_ref()?.display().to_string()])).flatten()
+    given
+        .into_iter()
+        .filter_map(|(option, folder)| {
+            Some([option.to_string(), folder.as_ref()?.display().to_string()])
+        })
+        .flatten()
 }
 
 /// Returns the environment that sets `GEM_HOME` to `install_dir`; empty if that is not given.
 fn home(args: &Args) -> Vec<(String, String)> {
-    args.install_dir.iter().map(|folder| ("GEM_HOME".to_string(), folder.display().to_string())).collect()
+    args.install_dir
+        .iter()
+        .map(|folder| ("GEM_HOME".to_string(), folder.display().to_string()))
+        .collect()
 }
 
 #[cfg(test)]
@@ -199,7 +234,10 @@ mod tests {
         let mut bench = Bench::new();
         bench.program("gem", GEM);
         for (state, changes) in [("latest", 1), ("present", 0), ("absent", 1), ("absent", 0)] {
-            let (_, changed) = bench.law(&MODULE, json!({"name": "rake", "state": state, "executable": "/scratch/gem"}));
+            let (_, changed) = bench.law(
+                &MODULE,
+                json!({"name": "rake", "state": state, "executable": "/scratch/gem"}),
+            );
             assert_eq!(changed.len(), changes, "{state}");
         }
     }

@@ -58,9 +58,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(ModuleError::failed("path must be specified when not using global"));
     }
     if args.state == State::Absent && args.name.is_none() {
-        return Err(ModuleError::failed("state is absent but all of the following are missing: name"));
+        return Err(ModuleError::failed(
+            "state is absent but all of the following are missing: name",
+        ));
     }
-    let program = args.executable.as_ref().map_or_else(|| "npm".to_string(), |p| p.display().to_string());
+    let program =
+        args.executable.as_ref().map_or_else(|| "npm".to_string(), |p| p.display().to_string());
     if args.executable.is_none() && !host.has_program("npm") {
         return Err(host.missing_program("npm", "install the package `npm`"));
     }
@@ -70,7 +73,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         host.execute(&command.whole())?.map(|o| o.require("npm ci failed")).transpose()?;
         return Ok(Outcome::new());
     }
-    let folder = args.path.as_ref().map_or_else(|| "global".to_string(), |p| p.display().to_string());
+    let folder =
+        args.path.as_ref().map_or_else(|| "global".to_string(), |p| p.display().to_string());
     let key = format!("{folder} {}", args.name.as_deref().unwrap_or("package.json"));
     let wants = args.state != State::Absent;
     if host.remembered("npm", &key).is_some_and(|known| known.truthy() == wants) {
@@ -80,9 +84,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let label = args.name.clone().unwrap_or_default();
     let (name, wanted) = split(&label);
     let wanted = args.version.as_deref().or(wanted);
-    let there: Vec<&(String, Option<String>)> = installed.iter().filter(|(n, _)| args.name.is_none() || n == name).collect();
-    let before: Vec<String> = there.iter().map(|(n, v)| format!("{n}@{}", v.as_deref().unwrap_or("missing"))).collect();
-    let target = || args.name.as_ref().map(|_| wanted.map_or_else(|| name.to_string(), |v| format!("{name}@{v}")));
+    let there: Vec<&(String, Option<String>)> =
+        installed.iter().filter(|(n, _)| args.name.is_none() || n == name).collect();
+    let before: Vec<String> =
+        there.iter().map(|(n, v)| format!("{n}@{}", v.as_deref().unwrap_or("missing"))).collect();
+    let target = || {
+        args.name
+            .as_ref()
+            .map(|_| wanted.map_or_else(|| name.to_string(), |v| format!("{name}@{v}")))
+    };
     let mut change = Change::new(Action::Update, "npm", key.as_str());
     let steps: Vec<Command> = match args.state {
         State::Absent => {
@@ -95,7 +105,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         State::Present => {
             let missing = if args.name.is_some() {
-                !there.iter().any(|(_, v)| v.as_deref().is_some_and(|v| wanted.is_none_or(|w| w == v)))
+                !there
+                    .iter()
+                    .any(|(_, v)| v.as_deref().is_some_and(|v| wanted.is_none_or(|w| w == v)))
             } else {
                 there.iter().any(|(_, v)| v.is_none()) || there.is_empty()
             };
@@ -103,34 +115,52 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 return Ok(Outcome::new());
             }
             change.action = if there.is_empty() { Action::Create } else { Action::Update };
-            let after = wanted.map_or_else(|| Value::unknown("the version that npm chooses"), Value::str);
-            change = change.field("version", if there.is_empty() { Value::Null } else { Value::from(before.join(", ")) }, after);
+            let after =
+                wanted.map_or_else(|| Value::unknown("the version that npm chooses"), Value::str);
+            change = change.field(
+                "version",
+                if there.is_empty() { Value::Null } else { Value::from(before.join(", ")) },
+                after,
+            );
             vec![command(args, &program, &["install"], &target().into_iter().collect::<Vec<_>>())]
         }
         State::Latest => {
             let missing = there.is_empty() || there.iter().any(|(_, v)| v.is_none());
             let old = outdated(args, &program, host)?;
-            let stale: Vec<&(String, String)> = old.iter().filter(|(n, _)| args.name.is_none() || n == name).collect();
+            let stale: Vec<&(String, String)> =
+                old.iter().filter(|(n, _)| args.name.is_none() || n == name).collect();
             if !missing && stale.is_empty() {
                 return Ok(Outcome::new());
             }
-            let after = stale.iter().map(|(n, v)| format!("{n}@{v}")).collect::<Vec<_>>().join(", ");
-            let after = if after.is_empty() { Value::unknown("the version that npm chooses") } else { Value::from(after) };
+            let after =
+                stale.iter().map(|(n, v)| format!("{n}@{v}")).collect::<Vec<_>>().join(", ");
+            let after = if after.is_empty() {
+                Value::unknown("the version that npm chooses")
+            } else {
+                Value::from(after)
+            };
             change = change.field("version", before.join(", "), after);
             let verb = if missing { "install" } else { "update" };
-            let what = args.name.as_ref().map(|_| if missing { format!("{name}@latest") } else { name.to_string() });
+            let what = args
+                .name
+                .as_ref()
+                .map(|_| if missing { format!("{name}@latest") } else { name.to_string() });
             vec![command(args, &program, &[verb], &what.into_iter().collect::<Vec<_>>())]
         }
     };
     if let Some(folder) = args.path.as_ref().filter(|_| wants && !args.global) {
-        host.files().converge(folder, &Desired { entry: Some(Entry::Directory), ..Desired::default() })?;
+        host.files()
+            .converge(folder, &Desired { entry: Some(Entry::Directory), ..Desired::default() })?;
     }
     host.make_so(change, Value::Bool(wants), |host| {
         host.carry_out_quietly(&steps)?;
         let after = listed(args, &program, host)?;
         let left = after.iter().any(|(n, v)| v.is_some() && n == name);
         if args.name.is_some() && left == (args.state == State::Absent) {
-            return Err(Failure::new(format!("{name} did not converge, though npm reported no error")).into());
+            return Err(Failure::new(format!(
+                "{name} did not converge, though npm reported no error"
+            ))
+            .into());
         }
         Ok(())
     })?;
@@ -166,18 +196,37 @@ fn command(args: &Args, program: &str, verb: &[&str], what: &[String]) -> Comman
     Command { cwd, ..Command::new(argv) }
 }
 
-/// Returns the top-level packages of `npm list` with their versions; a required one that is missing or invalid has no version.
-fn listed(args: &Args, program: &str, host: &mut Host) -> Result<Vec<(String, Option<String>)>, ModuleError> {
+/// Returns the top-level packages of `npm list` with their versions; a required one that is missing
+/// or invalid has no version.
+fn listed(
+    args: &Args,
+    program: &str,
+    host: &mut Host,
+) -> Result<Vec<(String, Option<String>)>, ModuleError> {
     if let Some(path) = &args.path
         && host.files().stat_followed(path)?.is_none()
     {
         return match host.may_still_come(HostObject::Path(path)) {
-            Some(why) => Err(ModuleError::Unknown(format!("the folder {} ({why})", path.display()))),
+            Some(why) => {
+                Err(ModuleError::Unknown(format!("the folder {} ({why})", path.display())))
+            }
             None => Ok(Vec::new()),
         };
     }
-    let list = Args { ignore_scripts: false, unsafe_perm: false, no_optional: false, no_bin_links: false, force: false, ..args.clone() };
-    let output = host.query_once(&command(&list, program, &["list"], &["--json".into(), "--long".into(), "--depth=0".into()]))?;
+    let list = Args {
+        ignore_scripts: false,
+        unsafe_perm: false,
+        no_optional: false,
+        no_bin_links: false,
+        force: false,
+        ..args.clone()
+    };
+    let output = host.query_once(&command(
+        &list,
+        program,
+        &["list"],
+        &["--json".into(), "--long".into(), "--depth=0".into()],
+    ))?;
     Ok(parse_list(&output.text()))
 }
 
@@ -193,12 +242,25 @@ fn parse_list(text: &str) -> Vec<(String, Option<String>)> {
 }
 
 /// Returns the packages that `npm outdated` lists, each with its latest version.
-fn outdated(args: &Args, program: &str, host: &mut Host) -> Result<Vec<(String, String)>, ModuleError> {
-    let list = Args { ignore_scripts: false, unsafe_perm: false, no_optional: false, no_bin_links: false, force: false, ..args.clone() };
+fn outdated(
+    args: &Args,
+    program: &str,
+    host: &mut Host,
+) -> Result<Vec<(String, String)>, ModuleError> {
+    let list = Args {
+        ignore_scripts: false,
+        unsafe_perm: false,
+        no_optional: false,
+        no_bin_links: false,
+        force: false,
+        ..args.clone()
+    };
     let output = host.query_once(&command(&list, program, &["outdated"], &["--json".into()]))?;
     let json: Json = serde_json::from_slice(&output.stdout).unwrap_or_default();
     let all = json.as_object().into_iter().flatten();
-    Ok(all.filter_map(|(name, one)| Some((name.clone(), one["latest"].as_str()?.to_string()))).collect())
+    Ok(all
+        .filter_map(|(name, one)| Some((name.clone(), one["latest"].as_str()?.to_string())))
+        .collect())
 }
 
 #[cfg(test)]
@@ -211,7 +273,10 @@ mod tests {
         assert_eq!(split("@scope/a@2"), ("@scope/a", Some("2")));
         assert_eq!(split("@scope/a"), ("@scope/a", None));
         let text = r#"{"dependencies": {"a": {"version": "1.0.0"}, "b": {"required": "^1", "missing": true}}}"#;
-        assert_eq!(parse_list(text), [("a".to_string(), Some("1.0.0".to_string())), ("b".to_string(), None)]);
+        assert_eq!(
+            parse_list(text),
+            [("a".to_string(), Some("1.0.0".to_string())), ("b".to_string(), None)]
+        );
         assert_eq!(parse_list("{}"), []);
     }
 }

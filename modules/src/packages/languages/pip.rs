@@ -66,7 +66,11 @@ const CHANGES: (&str, &str) = ("python package", "version");
 /// Resolves a relative `virtualenv` against `chdir`, where pip runs, so that all steps use the same
 /// directory.
 fn with_virtualenv_in_chdir(args: &Args) -> Args {
-    let resolved = args.virtualenv.as_ref().zip(args.chdir.as_ref()).and_then(|(path, chdir)| std::path::absolute(chdir.join(path)).ok());
+    let resolved = args
+        .virtualenv
+        .as_ref()
+        .zip(args.chdir.as_ref())
+        .and_then(|(path, chdir)| std::path::absolute(chdir.join(path)).ok());
     Args { virtualenv: resolved.or_else(|| args.virtualenv.clone()), ..args.clone() }
 }
 
@@ -109,7 +113,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if steps.is_empty() {
         return Ok(outcome.with("stdout", "").with("stderr", ""));
     }
-    let said = host.converge_together(CHANGES, &steps, &command, &format!("{} failed", pip.join(" ")))?;
+    let said =
+        host.converge_together(CHANGES, &steps, &command, &format!("{} failed", pip.join(" ")))?;
     if said.is_some() {
         verify(args, &specs, &pip, host)?;
     }
@@ -125,7 +130,9 @@ fn validate_args(args: &Args) -> Result<(), ModuleError> {
         return Err(ModuleError::failed("parameters are mutually exclusive: name|requirements"));
     }
     if args.executable.is_some() && args.virtualenv.is_some() {
-        return Err(ModuleError::failed("parameters are mutually exclusive: executable|virtualenv"));
+        return Err(ModuleError::failed(
+            "parameters are mutually exclusive: executable|virtualenv",
+        ));
     }
     if args.state == State::Latest && args.version.is_some() {
         return Err(ModuleError::failed("version is incompatible with state=latest"));
@@ -142,8 +149,15 @@ fn validate_args(args: &Args) -> Result<(), ModuleError> {
 fn make_environment(args: &Args, folder: &Path, host: &mut Host) -> Result<(), ModuleError> {
     let activate = folder.join("bin/activate");
     let there = Value::str("present");
-    let observe = |host: &mut Host| Ok(if host.files().stat_followed(&activate)?.is_some() { there.clone() } else { Value::Null });
-    let words = host::processes::command::words(&args.virtualenv_command).map_err(ModuleError::failed)?;
+    let observe = |host: &mut Host| {
+        Ok(if host.files().stat_followed(&activate)?.is_some() {
+            there.clone()
+        } else {
+            Value::Null
+        })
+    };
+    let words =
+        host::processes::command::words(&args.virtualenv_command).map_err(ModuleError::failed)?;
     let program = words.first().cloned().unwrap_or_default();
     let name = folder.display().to_string();
     let setting = Setting { kind: "virtual environment", name: &name, field: "state" };
@@ -151,13 +165,20 @@ fn make_environment(args: &Args, folder: &Path, host: &mut Host) -> Result<(), M
         return Ok(());
     }
     if !program.contains('/') && !host.has_program(&program) {
-        return Err(host.missing_program(&program, "`virtualenv_command: python3 -m venv` needs no further program"));
+        return Err(host.missing_program(
+            &program,
+            "`virtualenv_command: python3 -m venv` needs no further program",
+        ));
     }
     let mut argv = words.clone();
     argv.extend(args.virtualenv_site_packages.then(|| "--system-site-packages".to_string()));
-    if args.virtualenv_python.is_some() && words.iter().any(|w| w == "venv" || w.ends_with("pyvenv")) {
+    if args.virtualenv_python.is_some()
+        && words.iter().any(|w| w == "venv" || w.ends_with("pyvenv"))
+    {
         let message = "virtualenv_python should not be used when using the venv module or pyvenv as virtualenv_command";
-        return Err(Failure::new(message).hint("that Python is the one to call: `virtualenv_command: python3.11 -m venv`").into());
+        return Err(Failure::new(message)
+            .hint("that Python is the one to call: `virtualenv_command: python3.11 -m venv`")
+            .into());
     }
     argv.extend(args.virtualenv_python.iter().map(|python| format!("-p{python}")));
     argv.push(name.clone());
@@ -165,8 +186,8 @@ fn make_environment(args: &Args, folder: &Path, host: &mut Host) -> Result<(), M
     host.converge_setting(setting, &there, observe, |_| vec![command]).map(drop)
 }
 
-/// Returns the command line that runs pip: that of the virtualenv, `executable`, `pip3`, `pip` or `python3 -m pip`, in that order of
-/// preference.
+/// Returns the command line that runs pip: that of the virtualenv, `executable`, `pip3`, `pip` or
+/// `python3 -m pip`, in that order of preference.
 fn pip(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     if let Some(folder) = &args.virtualenv {
         return Ok(vec![folder.join("bin/pip").display().to_string()]);
@@ -176,7 +197,9 @@ fn pip(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
         if !name.contains('/') && !host.has_program(&name) {
             return Err(match host.may_still_come(HostObject::Program(&name)) {
                 Some(why) => ModuleError::Unknown(format!("the program {name} ({why})")),
-                None => ModuleError::failed(format!("Unable to find any of {name} to use.  pip needs to be installed.")),
+                None => ModuleError::failed(format!(
+                    "Unable to find any of {name} to use.  pip needs to be installed."
+                )),
             });
         }
         return Ok(vec![name]);
@@ -188,13 +211,19 @@ fn pip(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     }
     let module = ["python3", "-m", "pip"].map(String::from).to_vec();
     if host.has_program("python3")
-        && host.query_once(&Command::new(without_cwd_on_path([&module[..], &["--version".into()]].concat())))?.success()
+        && host
+            .query_once(&Command::new(without_cwd_on_path(
+                [&module[..], &["--version".into()]].concat(),
+            )))?
+            .success()
     {
         return Ok(module);
     }
     Err(match host.may_still_come(HostObject::Program("pip3")) {
         Some(why) => ModuleError::Unknown(format!("the program pip ({why})")),
-        None => Failure::new("Unable to find any of pip3, pip to use.  pip needs to be installed.").hint("install `python3-pip`").into(),
+        None => Failure::new("Unable to find any of pip3, pip to use.  pip needs to be installed.")
+            .hint("install `python3-pip`")
+            .into(),
     })
 }
 
@@ -215,17 +244,24 @@ impl Spec {
         if plain.contains("://") || plain.starts_with(['.', '/', '-']) {
             return Spec { written: text.into(), name: None, versions: Vec::new() };
         }
-        let end = plain.find(|c: char| !(c.is_ascii_alphanumeric() || "-_.".contains(c))).unwrap_or(plain.len());
+        let end = plain
+            .find(|c: char| !(c.is_ascii_alphanumeric() || "-_.".contains(c)))
+            .unwrap_or(plain.len());
         let (name, rest) = plain.split_at(end);
         let rest = rest.trim_start();
-        let rest = rest.strip_prefix('[').and_then(|r| r.split_once(']')).map_or(rest, |(_, after)| after);
+        let rest =
+            rest.strip_prefix('[').and_then(|r| r.split_once(']')).map_or(rest, |(_, after)| after);
         let condition = |part: &str| {
             let part = part.trim().trim_matches(['(', ')']);
             let at = part.find(|c: char| !"<>=!~".contains(c))?;
             (at > 0).then(|| (part[..at].to_string(), part[at..].trim().to_string()))
         };
         let versions = rest.split(',').filter_map(condition).collect();
-        Spec { written: text.into(), name: Some(normalize_name(name)).filter(|n| !n.is_empty()), versions }
+        Spec {
+            written: text.into(),
+            name: Some(normalize_name(name)).filter(|n| !n.is_empty()),
+            versions,
+        }
     }
 
     /// Returns true if `version` satisfies all the requirement's version specifiers.
@@ -234,9 +270,12 @@ impl Spec {
             // A local version label, as in `1.0+cpu`, is only compared if the specifier has one
             // (PEP 440).
             let is_local = wanted.contains('+') || sign == "===";
-            let version = if is_local { version } else { version.split('+').next().unwrap_or(version) };
+            let version =
+                if is_local { version } else { version.split('+').next().unwrap_or(version) };
             let order = compare(version, wanted.trim_end_matches(".*"));
-            let begins = || format!("{version}.").starts_with(&format!("{}.", wanted.trim_end_matches(".*")));
+            let begins = || {
+                format!("{version}.").starts_with(&format!("{}.", wanted.trim_end_matches(".*")))
+            };
             match sign.as_str() {
                 "==" if wanted.ends_with(".*") => begins(),
                 "==" => order.is_eq(),
@@ -259,7 +298,11 @@ impl Spec {
 
 /// Normalises a project name according to PEP 503.
 fn normalize_name(name: &str) -> String {
-    name.to_lowercase().split(['-', '_', '.']).filter(|p| !p.is_empty()).collect::<Vec<_>>().join("-")
+    name.to_lowercase()
+        .split(['-', '_', '.'])
+        .filter(|p| !p.is_empty())
+        .collect::<Vec<_>>()
+        .join("-")
 }
 
 /// Compares versions by their dotted numbers. A suffix makes a version older (`1.0rc1`), unless it
@@ -267,7 +310,8 @@ fn normalize_name(name: &str) -> String {
 fn compare(a: &str, b: &str) -> Ordering {
     let split = |v: &str| {
         let end = v.find(|c: char| !(c.is_ascii_digit() || c == '.')).unwrap_or(v.len());
-        let mut numbers: Vec<u64> = v[..end].split('.').filter(|p| !p.is_empty()).map(|p| p.parse().unwrap_or(0)).collect();
+        let mut numbers: Vec<u64> =
+            v[..end].split('.').filter(|p| !p.is_empty()).map(|p| p.parse().unwrap_or(0)).collect();
         while numbers.last() == Some(&0) {
             numbers.pop();
         }
@@ -283,8 +327,15 @@ fn compare(a: &str, b: &str) -> Ordering {
     let ((na, ra), (nb, rb)) = (split(a), split(b));
     // Compare suffix numbers numerically: `rc10` is newer than `rc2`.
     let parts = |rest: &str| {
-        let (word, number) = rest.split_at(rest.find(|c: char| c.is_ascii_digit()).unwrap_or(rest.len()));
-        (word.to_owned(), number.split(|c: char| !c.is_ascii_digit()).next().and_then(|digits| digits.parse::<u64>().ok()))
+        let (word, number) =
+            rest.split_at(rest.find(|c: char| c.is_ascii_digit()).unwrap_or(rest.len()));
+        (
+            word.to_owned(),
+            number
+                .split(|c: char| !c.is_ascii_digit())
+                .next()
+                .and_then(|digits| digits.parse::<u64>().ok()),
+        )
     };
     na.cmp(&nb).then_with(|| (rank(&ra), parts(&ra), &ra).cmp(&(rank(&rb), parts(&rb), &rb)))
 }
@@ -312,22 +363,34 @@ fn named<'a>(names: impl Iterator<Item = &'a String>) -> Vec<Spec> {
     specs
 }
 
-/// Reads a requirements file on the host, skipping comments and `--` options. Lines that name no package (URLs, paths, `-e`) never count as
-/// satisfied.
+/// Reads a requirements file on the host, skipping comments and `--` options. Lines that name no
+/// package (URLs, paths, `-e`) never count as satisfied.
 fn read_requirements(args: &Args, file: &str, host: &mut Host) -> Result<Vec<Spec>, ModuleError> {
     let path = args.chdir.as_deref().unwrap_or(Path::new("/")).join(file);
     let Some(content) = host.files().read(&path)? else {
-        return Err(Failure::new(format!("there is no file of requirements {} on the host", path.display())).into());
+        return Err(Failure::new(format!(
+            "there is no file of requirements {} on the host",
+            path.display()
+        ))
+        .into());
     };
     let text = String::from_utf8_lossy(&content).into_owned();
-    let lines = text.lines().map(|l| l.split(" #").next().unwrap_or(l).trim()).filter(|l| !l.is_empty() && !l.starts_with('#'));
+    let lines = text
+        .lines()
+        .map(|l| l.split(" #").next().unwrap_or(l).trim())
+        .filter(|l| !l.is_empty() && !l.starts_with('#'));
     Ok(lines.filter(|l| !l.starts_with("--")).map(Spec::parse).collect())
 }
 
 /// Returns the version of each installed package, or `None` in a plan in which an earlier task may
 /// install pip.
-fn installed(pip: &[String], host: &mut Host) -> Result<Option<BTreeMap<String, String>>, ModuleError> {
-    let argv = [pip, &["list", "--format=freeze", "--disable-pip-version-check"].map(String::from)[..]].concat();
+fn installed(
+    pip: &[String],
+    host: &mut Host,
+) -> Result<Option<BTreeMap<String, String>>, ModuleError> {
+    let argv =
+        [pip, &["list", "--format=freeze", "--disable-pip-version-check"].map(String::from)[..]]
+            .concat();
     match host.query_once(&Command::new(without_cwd_on_path(argv))) {
         Ok(output) => Ok(Some(parse_freeze(&output.require("pip cannot list packages")?.text()))),
         Err(_) if host.may_still_come(HostObject::Program("pip3")).is_some() => Ok(None),
@@ -336,11 +399,14 @@ fn installed(pip: &[String], host: &mut Host) -> Result<Option<BTreeMap<String, 
 }
 
 fn parse_freeze(text: &str) -> BTreeMap<String, String> {
-    text.lines().filter_map(|l| l.trim().split_once("==")).map(|(n, v)| (normalize_name(n), v.to_string())).collect()
+    text.lines()
+        .filter_map(|l| l.trim().split_once("=="))
+        .map(|(n, v)| (normalize_name(n), v.to_string()))
+        .collect()
 }
 
-/// Returns the packages that have to change, each as (pip command and package name, version before, version after); null means not
-/// installed.
+/// Returns the packages that have to change, each as (pip command and package name, version before,
+/// version after); null means not installed.
 fn steps(
     args: &Args,
     specs: &[Spec],
@@ -350,13 +416,23 @@ fn steps(
 ) -> Result<Vec<(String, Value, Value)>, ModuleError> {
     let outdated = match args.state {
         State::Latest if !before.is_empty() => {
-            let words = ["list", "--outdated", "--format=json", "--disable-pip-version-check"].map(String::from);
+            let words = ["list", "--outdated", "--format=json", "--disable-pip-version-check"]
+                .map(String::from);
             let argv = [pip, &words[..], &sources(&extra(args)?)].concat();
-            let said = host.query_once(&Command { cwd: args.chdir.clone(), ..Command::new(without_cwd_on_path(argv)) })?.text();
+            let said = host
+                .query_once(&Command {
+                    cwd: args.chdir.clone(),
+                    ..Command::new(without_cwd_on_path(argv))
+                })?
+                .text();
             let found: serde_json::Value = serde_json::from_str(&said).unwrap_or_default();
-            let text = |entry: &serde_json::Value, key: &str| entry[key].as_str().unwrap_or_default().to_string();
+            let text = |entry: &serde_json::Value, key: &str| {
+                entry[key].as_str().unwrap_or_default().to_string()
+            };
             let list = found.as_array().cloned().unwrap_or_default();
-            list.iter().map(|entry| (normalize_name(&text(entry, "name")), text(entry, "latest_version"))).collect()
+            list.iter()
+                .map(|entry| (normalize_name(&text(entry, "name")), text(entry, "latest_version")))
+                .collect()
         }
         _ => BTreeMap::new(),
     };
@@ -364,17 +440,25 @@ fn steps(
     for spec in specs {
         let shown = spec.name.clone().unwrap_or_else(|| spec.written.clone());
         let key = format!("{} {shown}", pip.join(" "));
-        let planned = host.setting(Setting { kind: "python package", name: &key, field: "version" }, |_| {
-            Ok(spec.name.as_ref().and_then(|n| before.get(n)).cloned().into())
-        })?;
-        let exact = spec.versions.iter().find(|(sign, v)| sign.starts_with("==") && !v.ends_with(".*")).map(|(_, v)| v.clone());
-        let chosen = exact.map_or_else(|| Value::unknown(format!("version of {shown}")), Value::from);
+        let planned = host
+            .setting(Setting { kind: "python package", name: &key, field: "version" }, |_| {
+                Ok(spec.name.as_ref().and_then(|n| before.get(n)).cloned().into())
+            })?;
+        let exact = spec
+            .versions
+            .iter()
+            .find(|(sign, v)| sign.starts_with("==") && !v.ends_with(".*"))
+            .map(|(_, v)| v.clone());
+        let chosen =
+            exact.map_or_else(|| Value::unknown(format!("version of {shown}")), Value::from);
         let after = match (args.state, &planned) {
             (State::Absent, Value::Null) => continue,
             (State::Absent, _) => Value::Null,
             (State::ForceReinstall, _) => chosen,
             (_, Value::Unknown(_)) => continue,
-            (State::Latest, now) if spec.name.as_ref().is_some_and(|n| outdated.contains_key(n)) => {
+            (State::Latest, now)
+                if spec.name.as_ref().is_some_and(|n| outdated.contains_key(n)) =>
+            {
                 let newest = spec.name.as_ref().and_then(|n| outdated.get(n)).cloned();
                 if now.as_str() == newest.as_deref() { continue } else { newest.into() }
             }
@@ -396,8 +480,17 @@ fn extra(args: &Args) -> Result<Vec<String>, ModuleError> {
 /// Extracts the options that select package sources, which `pip list` also accepts.
 fn sources(extra: &[String]) -> Vec<String> {
     const FLAGS: [&str; 2] = ["--no-index", "--pre"];
-    const OPTIONS_WITH_VALUE: [&str; 9] =
-        ["-i", "--index-url", "--extra-index-url", "-f", "--find-links", "--trusted-host", "--proxy", "--cert", "--client-cert"];
+    const OPTIONS_WITH_VALUE: [&str; 9] = [
+        "-i",
+        "--index-url",
+        "--extra-index-url",
+        "-f",
+        "--find-links",
+        "--trusted-host",
+        "--proxy",
+        "--cert",
+        "--client-cert",
+    ];
     let mut found = Vec::new();
     let mut rest = extra.iter();
     while let Some(word) = rest.next() {
@@ -424,8 +517,12 @@ fn command(args: &Args, pip: &[String], specs: &[Spec]) -> Result<Command, Modul
     argv.extend(extra(args)?);
     match &args.requirements {
         Some(file) => argv.extend(["-r".into(), file.clone()]),
-        None if args.state == State::Absent => argv.extend(specs.iter().map(|s| s.name.clone().unwrap_or_else(|| s.written.clone()))),
-        None => argv.extend(specs.iter().flat_map(|s| args.editable.then(|| "-e".to_string()).into_iter().chain([s.written.clone()]))),
+        None if args.state == State::Absent => {
+            argv.extend(specs.iter().map(|s| s.name.clone().unwrap_or_else(|| s.written.clone())))
+        }
+        None => argv.extend(specs.iter().flat_map(|s| {
+            args.editable.then(|| "-e".to_string()).into_iter().chain([s.written.clone()])
+        })),
     }
     Ok(under_umask(args, argv))
 }
@@ -435,9 +532,12 @@ fn command(args: &Args, pip: &[String], specs: &[Spec]) -> Result<Command, Modul
 const AS_MODULE: &str = "import sys; sys.path[:] = filter(None, sys.path); import runpy; \
                       runpy.run_module(sys.argv.pop(1), run_name='__main__', alter_sys=True)";
 
-/// Rewrites a `python -m MODULE` command line so that the current directory is not on `sys.path`; returns others unchanged.
+/// Rewrites a `python -m MODULE` command line so that the current directory is not on `sys.path`;
+/// returns others unchanged.
 fn without_cwd_on_path(mut argv: Vec<String>) -> Vec<String> {
-    let is_python = argv.first().is_some_and(|program| program.rsplit('/').next().is_some_and(|name| name.starts_with("python")));
+    let is_python = argv.first().is_some_and(|program| {
+        program.rsplit('/').next().is_some_and(|name| name.starts_with("python"))
+    });
     if is_python && argv.get(1).is_some_and(|word| word == "-m") {
         argv.splice(1..2, ["-c".to_string(), AS_MODULE.to_string()]);
     }
@@ -449,14 +549,19 @@ fn under_umask(args: &Args, argv: Vec<String>) -> Command {
     let command = Command { cwd: args.chdir.clone(), ..Command::new(without_cwd_on_path(argv)) };
     match &args.umask {
         Some(umask) => {
-            let script = format!("umask {} && exec {}", host::processes::command::quoted(umask), command.line());
+            let script = format!(
+                "umask {} && exec {}",
+                host::processes::command::quoted(umask),
+                command.line()
+            );
             Command { argv: vec!["sh".into(), "-c".into(), script], ..command }
         }
         None => command,
     }
 }
 
-/// Checks after pip has run that each named package is installed in an acceptable version, or gone for `state: absent`.
+/// Checks after pip has run that each named package is installed in an acceptable version, or gone
+/// for `state: absent`.
 fn verify(args: &Args, specs: &[Spec], pip: &[String], host: &mut Host) -> Result<(), ModuleError> {
     let now = installed(pip, host)?.unwrap_or_default();
     let wrong = |spec: &&Spec| {
@@ -464,11 +569,18 @@ fn verify(args: &Args, specs: &[Spec], pip: &[String], host: &mut Host) -> Resul
         match args.state {
             State::Absent => version.is_some(),
             // An environment marker (`; python_version < "3"`) may exclude a package.
-            _ => spec.name.is_some() && !spec.written.contains(';') && !version.is_some_and(|v| spec.accepts(v)),
+            _ => {
+                spec.name.is_some()
+                    && !spec.written.contains(';')
+                    && !version.is_some_and(|v| spec.accepts(v))
+            }
         }
     };
     match specs.iter().find(wrong) {
-        Some(spec) => Err(ModuleError::failed(format!("{} did not converge, though pip reported no error", spec.written))),
+        Some(spec) => Err(ModuleError::failed(format!(
+            "{} did not converge, though pip reported no error",
+            spec.written
+        ))),
         None => Ok(()),
     }
 }

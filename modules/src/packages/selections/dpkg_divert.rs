@@ -52,7 +52,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let there = look(&path, host)?;
     let wanted = (args.state == State::Present).then(|| Diversion {
-        divert: args.divert.as_ref().map_or_else(|| format!("{path}.distrib"), |d| d.display().to_string()),
+        divert: args
+            .divert
+            .as_ref()
+            .map_or_else(|| format!("{path}.distrib"), |d| d.display().to_string()),
         holder: args.holder.clone().unwrap_or_else(|| "LOCAL".into()),
     });
     let shown = |d: &Option<Diversion>| match d {
@@ -62,11 +65,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             ("divert", Value::str(&d.divert)),
             ("holder", Value::str(&d.holder)),
         ]),
-        None => {
-            Value::map([("state", Value::str("absent")), ("path", Value::str(&path)), ("divert", Value::Null), ("holder", Value::Null)])
-        }
+        None => Value::map([
+            ("state", Value::str("absent")),
+            ("path", Value::str(&path)),
+            ("divert", Value::Null),
+            ("holder", Value::Null),
+        ]),
     };
-    let mut outcome = Outcome::new().with("diversion", shown(&wanted)).with("messages", Value::list([]));
+    let mut outcome =
+        Outcome::new().with("diversion", shown(&wanted)).with("messages", Value::list([]));
     if there == wanted {
         return Ok(outcome.with("commands", Value::list([])));
     }
@@ -90,32 +97,45 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         _ => Action::Update,
     };
     let mut change = Change::new(action, "diversion", path.as_str());
-    let part = |d: &Option<Diversion>, of: fn(&Diversion) -> &String| d.as_ref().map(|d| of(d).clone());
-    for (name, of) in [("divert", (|d| &d.divert) as fn(&Diversion) -> &String), ("holder", |d| &d.holder)] {
+    let part =
+        |d: &Option<Diversion>, of: fn(&Diversion) -> &String| d.as_ref().map(|d| of(d).clone());
+    for (name, of) in
+        [("divert", (|d| &d.divert) as fn(&Diversion) -> &String), ("holder", |d| &d.holder)]
+    {
         if part(&there, of) != part(&wanted, of) {
             change = change.field(name, part(&there, of), part(&wanted, of));
         }
     }
     let lines: Vec<String> = steps.iter().map(Command::line).collect();
-    let becomes = wanted.as_ref().map_or(Value::Null, |d| Value::from(format!("{}\n{}", d.divert, d.holder)));
+    let becomes =
+        wanted.as_ref().map_or(Value::Null, |d| Value::from(format!("{}\n{}", d.divert, d.holder)));
     host.make_so(change, becomes, |host| {
         host.carry_out_quietly(&steps)?;
         match look(&path, host)? {
             after if after == wanted => Ok(()),
-            after => Err(Failure::new(format!("the diversion of {path} did not converge: it is {after:?}")).into()),
+            after => Err(Failure::new(format!(
+                "the diversion of {path} did not converge: it is {after:?}"
+            ))
+            .into()),
         }
     })?;
     outcome = outcome.with("commands", lines);
     Ok(outcome)
 }
 
-/// Returns the path's current diversion, or the one that the plan has already decided on; `None` if it is not diverted.
+/// Returns the path's current diversion, or the one that the plan has already decided on; `None` if
+/// it is not diverted.
 fn look(path: &str, host: &mut Host) -> Result<Option<Diversion>, ModuleError> {
     if let Some(known) = host.remembered("diversion", path) {
-        return Ok(known.as_str().and_then(|text| text.split_once('\n')).map(|(d, h)| Diversion { divert: d.into(), holder: h.into() }));
+        return Ok(known
+            .as_str()
+            .and_then(|text| text.split_once('\n'))
+            .map(|(d, h)| Diversion { divert: d.into(), holder: h.into() }));
     }
     let ask = |flag: &str, host: &mut Host| {
-        let output = host.query(&Command::new(["dpkg-divert", flag, path]))?.require("cannot ask for the diversion")?;
+        let output = host
+            .query(&Command::new(["dpkg-divert", flag, path]))?
+            .require("cannot ask for the diversion")?;
         Ok::<_, ModuleError>(output.text().trim_end_matches('\n').to_string())
     };
     let holder = ask("--listpackage", host)?;
@@ -126,28 +146,41 @@ fn look(path: &str, host: &mut Host) -> Result<Option<Diversion>, ModuleError> {
 }
 
 /// Returns the commands that add or remove a diversion and move the file.
-fn step(args: &Args, path: &str, diversion: &Diversion, add: bool, host: &mut Host) -> Result<Vec<Command>, ModuleError> {
-    let (from, to) = if add { (path, diversion.divert.as_str()) } else { (diversion.divert.as_str(), path) };
-    let taken = args.rename && moves(args, from, to, host)? && host.files().stat(Path::new(to))?.is_some();
-    let mut steps: Vec<Command> = taken.then(|| Command::new(["rm", "-f", "--", to])).into_iter().collect();
+fn step(
+    args: &Args,
+    path: &str,
+    diversion: &Diversion,
+    add: bool,
+    host: &mut Host,
+) -> Result<Vec<Command>, ModuleError> {
+    let (from, to) =
+        if add { (path, diversion.divert.as_str()) } else { (diversion.divert.as_str(), path) };
+    let taken =
+        args.rename && moves(args, from, to, host)? && host.files().stat(Path::new(to))?.is_some();
+    let mut steps: Vec<Command> =
+        taken.then(|| Command::new(["rm", "-f", "--", to])).into_iter().collect();
     steps.push(divert_command(path, diversion, add, args.rename));
     Ok(steps)
 }
 
-/// Returns true if a file exists at `from` and `to` is another path. Fails if `to` exists too, unless `force` is set.
+/// Returns true if a file exists at `from` and `to` is another path. Fails if `to` exists too,
+/// unless `force` is set.
 fn moves(args: &Args, from: &str, to: &str, host: &mut Host) -> Result<bool, ModuleError> {
     if from == to || host.files().stat(Path::new(from))?.is_none() {
         return Ok(false);
     }
     if host.files().stat(Path::new(to))?.is_some() && !args.force {
-        return Err(Failure::new(format!("cannot move {from}: {to} exists")).hint("`force: true` lets it take that place").into());
+        return Err(Failure::new(format!("cannot move {from}: {to} exists"))
+            .hint("`force: true` lets it take that place")
+            .into());
     }
     Ok(true)
 }
 
 /// Builds the `dpkg-divert` command that adds or removes the diversion.
 fn divert_command(path: &str, diversion: &Diversion, add: bool, rename: bool) -> Command {
-    let mut argv: Vec<String> = vec!["dpkg-divert".into(), if rename { "--rename" } else { "--no-rename" }.into()];
+    let mut argv: Vec<String> =
+        vec!["dpkg-divert".into(), if rename { "--rename" } else { "--no-rename" }.into()];
     match diversion.holder.as_str() {
         "LOCAL" => argv.push("--local".into()),
         holder => argv.extend(["--package".to_string(), holder.to_string()]),
@@ -176,18 +209,26 @@ mod tests {
         let path = bench.path("f").display().to_string();
         let lines = |more: serde_json::Value, add: bool, host: &mut Host| {
             let given = merged(json!({"path": path}), &more);
-            let args = Args::parse("dpkg_divert", Value::from_json(&given).as_map().unwrap()).unwrap();
+            let args =
+                Args::parse("dpkg_divert", Value::from_json(&given).as_map().unwrap()).unwrap();
             let diversion = Diversion { divert: format!("{path}.distrib"), holder: "LOCAL".into() };
-            step(&args, &path, &diversion, add, host).map(|s| s.iter().map(Command::line).collect::<Vec<_>>()).map_err(|_| ())
+            step(&args, &path, &diversion, add, host)
+                .map(|s| s.iter().map(Command::line).collect::<Vec<_>>())
+                .map_err(|_| ())
         };
         assert_eq!(
             lines(json!({}), true, &mut bench.host),
-            Ok(vec![format!("dpkg-divert --no-rename --local --divert {path}.distrib --add {path}")])
+            Ok(vec![format!(
+                "dpkg-divert --no-rename --local --divert {path}.distrib --add {path}"
+            )])
         );
         assert_eq!(lines(json!({"rename": true}), true, &mut bench.host), Err(()));
         assert_eq!(
             lines(json!({"rename": true, "force": true}), false, &mut bench.host),
-            Ok(vec![format!("rm -f -- {path}"), format!("dpkg-divert --rename --local --remove {path}")])
+            Ok(vec![
+                format!("rm -f -- {path}"),
+                format!("dpkg-divert --rename --local --remove {path}")
+            ])
         );
     }
 }

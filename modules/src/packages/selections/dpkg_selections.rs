@@ -40,7 +40,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Ok(output.text().split_whitespace().nth(1).map_or(Value::Null, Value::str))
     };
     if host.setting(setting, &observe)? == Value::Null {
-        let failure = Failure::new(format!("Failed to find package '{}' to perform selection '{wanted}'.", args.name));
+        let failure = Failure::new(format!(
+            "Failed to find package '{}' to perform selection '{wanted}'.",
+            args.name
+        ));
         return Err(match host.may_still_come(HostObject::Other) {
             Some(why) => ModuleError::Unknown(format!("the package {} ({why})", args.name)),
             None => failure.hint("dpkg knows packages that are installed, and those of `apt-cache dumpavail | dpkg --merge-avail`").into(),

@@ -30,7 +30,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let Some(program) = ["dnf", "yum"].into_iter().find(|program| host.has_program(program)) else {
         return Err(host.missing_program("yum", "only hosts with yum or dnf have version locks"));
     };
-    let text = host.query(&Command::new([program, "-q", "versionlock", "list"]))?.require("cannot list the version locks")?.text();
+    let text = host
+        .query(&Command::new([program, "-q", "versionlock", "list"]))?
+        .require("cannot list the version locks")?
+        .text();
     let wanted = args.state == State::Present;
     let mut names = Vec::new();
     for name in &args.name {
@@ -42,10 +45,24 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     if !names.is_empty() {
         let (verb, word) = if wanted { ("add", "locked") } else { ("delete", "unlocked") };
-        let argv = [program, "-q", "versionlock", verb].into_iter().chain(names.iter().map(|name| name.as_str()));
-        let values = if wanted { [Value::Null, Value::str("locked")] } else { [Value::str("locked"), Value::Null] };
-        let steps: Vec<_> = names.iter().map(|name| ((*name).clone(), values[0].clone(), values[1].clone())).collect();
-        host.converge_together((KIND, "state"), &steps, &Command::new(argv), &format!("packages cannot be {word}"))?;
+        let argv = [program, "-q", "versionlock", verb]
+            .into_iter()
+            .chain(names.iter().map(|name| name.as_str()));
+        let values = if wanted {
+            [Value::Null, Value::str("locked")]
+        } else {
+            [Value::str("locked"), Value::Null]
+        };
+        let steps: Vec<_> = names
+            .iter()
+            .map(|name| ((*name).clone(), values[0].clone(), values[1].clone()))
+            .collect();
+        host.converge_together(
+            (KIND, "state"),
+            &steps,
+            &Command::new(argv),
+            &format!("packages cannot be {word}"),
+        )?;
     }
     Ok(Outcome::new().with("packages", args.name.clone()).with("state", args.state.word()))
 }
@@ -55,7 +72,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 fn lock_matches(line: &str, name: &str) -> bool {
     let line = line.trim().trim_end_matches(".*");
     // The line is name, version and release. The epoch may precede either the name or the version.
-    let plain = line.split_once(':').filter(|(epoch, _)| epoch.chars().all(|c| c.is_ascii_digit())).map_or(line, |(_, rest)| rest);
+    let plain = line
+        .split_once(':')
+        .filter(|(epoch, _)| epoch.chars().all(|c| c.is_ascii_digit()))
+        .map_or(line, |(_, rest)| rest);
     let mut parts = plain.rsplitn(3, '-');
     let package = parts.nth(2).unwrap_or(plain);
     [package, plain, line].into_iter().any(|text| matches(name.trim_end_matches(".*"), text))

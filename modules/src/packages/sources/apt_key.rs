@@ -50,9 +50,12 @@ const LEGACY_KEYRING: &str = "/etc/apt/trusted.gpg";
 const KEYRING_DIR: &str = "/etc/apt/trusted.gpg.d";
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let given = [args.data.is_some(), args.file.is_some(), args.url.is_some(), args.keyserver.is_some()];
+    let given =
+        [args.data.is_some(), args.file.is_some(), args.url.is_some(), args.keyserver.is_some()];
     if given.iter().filter(|g| **g).count() > 1 {
-        return Err(ModuleError::failed("parameters are mutually exclusive: data|file|keyserver|url"));
+        return Err(ModuleError::failed(
+            "parameters are mutually exclusive: data|file|keyserver|url",
+        ));
     }
     if let Some(id) = &args.id
         && (plain_id(id).len() < 8 || !plain_id(id).chars().all(|c| c.is_ascii_hexdigit()))
@@ -64,32 +67,54 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let id = args.id.as_deref();
     let mut given = None;
     if args.state == State::Absent {
-        let Some(id) = id else { return Err(ModuleError::failed("key is required to remove a key")) };
+        let Some(id) = id else {
+            return Err(ModuleError::failed("key is required to remove a key"));
+        };
         for ring in &rings {
             remove(host, ring, id)?;
         }
     } else if !(id.is_some() && has_key(host, &rings, id)?) {
         given = match add(args, host, &mut rings) {
-            Err(ModuleError::Unknown(why)) if !host.is_live() => return plan_unknown_keys(args, host, &rings, why),
+            Err(ModuleError::Unknown(why)) if !host.is_live() => {
+                return plan_unknown_keys(args, host, &rings, why);
+            }
             given => given?,
         };
     }
     let after = fingerprints(host, &rings)?;
     let outcome = Outcome::new().with("before", before).with("after", after.clone());
-    let long = given.map(|fingerprint| fingerprint[fingerprint.len().saturating_sub(16)..].to_string());
+    let long =
+        given.map(|fingerprint| fingerprint[fingerprint.len().saturating_sub(16)..].to_string());
     let plain = id.map(plain_id).or(long).unwrap_or_default();
-    let last = |n: usize| plain.get(plain.len().saturating_sub(n)..).unwrap_or_default().to_string();
-    Ok(outcome.with("id", id.unwrap_or(&plain)).with("fp", plain.as_str()).with("key_id", last(16)).with("short_id", last(8)))
+    let last =
+        |n: usize| plain.get(plain.len().saturating_sub(n)..).unwrap_or_default().to_string();
+    Ok(outcome
+        .with("id", id.unwrap_or(&plain))
+        .with("fp", plain.as_str())
+        .with("key_id", last(16))
+        .with("short_id", last(8)))
 }
 
-/// For a plan that cannot fetch the keys yet: shows the keyring as written, with unknown results. Returns `ModuleError::Unknown` if it is
-/// not certain which keyring that is.
-fn plan_unknown_keys(args: &Args, host: &mut Host, rings: &[PathBuf], why: String) -> Result<Outcome, ModuleError> {
-    let Some(ring) = rings.first().filter(|ring| args.keyring.is_some() || *ring == Path::new(LEGACY_KEYRING)) else {
+/// For a plan that cannot fetch the keys yet: shows the keyring as written, with unknown results.
+/// Returns `ModuleError::Unknown` if it is not certain which keyring that is.
+fn plan_unknown_keys(
+    args: &Args,
+    host: &mut Host,
+    rings: &[PathBuf],
+    why: String,
+) -> Result<Outcome, ModuleError> {
+    let Some(ring) =
+        rings.first().filter(|ring| args.keyring.is_some() || *ring == Path::new(LEGACY_KEYRING))
+    else {
         return Err(ModuleError::Unknown(why));
     };
-    host.foresee_file(ring, Desired { mode: Some(Mode::Bits(0o644)), follow: true, ..Desired::default() }, "the keys that are fetched")?;
-    let open = ["before", "after", "id", "fp", "key_id", "short_id"].map(|name| (name, Value::unknown(name)));
+    host.foresee_file(
+        ring,
+        Desired { mode: Some(Mode::Bits(0o644)), follow: true, ..Desired::default() },
+        "the keys that are fetched",
+    )?;
+    let open = ["before", "after", "id", "fp", "key_id", "short_id"]
+        .map(|name| (name, Value::unknown(name)));
     Ok(open.into_iter().fold(Outcome::new(), |outcome, (name, value)| outcome.with(name, value)))
 }
 
@@ -99,10 +124,17 @@ fn rings(args: &Args, host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
         return Ok(vec![ring.clone()]);
     }
     // Keys can still be removed from a keyring that apt no longer trusts.
-    let mut rings: Vec<PathBuf> =
-        (args.state == State::Absent || trusts_legacy_keyring(host)).then(|| LEGACY_KEYRING.into()).into_iter().collect();
+    let mut rings: Vec<PathBuf> = (args.state == State::Absent || trusts_legacy_keyring(host))
+        .then(|| LEGACY_KEYRING.into())
+        .into_iter()
+        .collect();
     let names = host.files().list(Path::new(KEYRING_DIR))?.unwrap_or_default();
-    rings.extend(names.into_iter().filter(|n| n.ends_with(".gpg") || n.ends_with(".asc")).map(|n| Path::new(KEYRING_DIR).join(n)));
+    rings.extend(
+        names
+            .into_iter()
+            .filter(|n| n.ends_with(".gpg") || n.ends_with(".asc"))
+            .map(|n| Path::new(KEYRING_DIR).join(n)),
+    );
     Ok(rings)
 }
 
@@ -137,31 +169,58 @@ fn has_key(host: &mut Host, rings: &[PathBuf], id: Option<&str>) -> Result<bool,
     Ok(false)
 }
 
-/// Adds the task's keys that no keyring has yet to `keyring` or `trusted.gpg`, else to a new file that it prepends to `rings`. Returns the
-/// fingerprint of the first key given.
-fn add(args: &Args, host: &mut Host, rings: &mut Vec<PathBuf>) -> Result<Option<String>, ModuleError> {
+/// Adds the task's keys that no keyring has yet to `keyring` or `trusted.gpg`, else to a new file
+/// that it prepends to `rings`. Returns the fingerprint of the first key given.
+fn add(
+    args: &Args,
+    host: &mut Host,
+    rings: &mut Vec<PathBuf>,
+) -> Result<Option<String>, ModuleError> {
     let content = source(args, host)?;
-    let new = keys(&content).ok_or_else(|| Failure::new("the data given holds no key of OpenPGP").hint("is the address right?"))?;
+    let new = keys(&content).ok_or_else(|| {
+        Failure::new("the data given holds no key of OpenPGP").hint("is the address right?")
+    })?;
     if let Some(id) = args.id.as_deref().filter(|id| !new.iter().any(|key| key.is(id))) {
-        return Err(Failure::new(format!("the key given is not {id} but {}", new[0].fingerprint)).into());
+        return Err(
+            Failure::new(format!("the key given is not {id} but {}", new[0].fingerprint)).into()
+        );
     }
     let first = new.first().map(|key| key.fingerprint.clone());
     let known = fingerprints(host, rings)?;
-    let more: Vec<u8> = new.into_iter().filter(|key| !known.contains(&key.fingerprint)).flat_map(|key| key.packets).collect();
+    let more: Vec<u8> = new
+        .into_iter()
+        .filter(|key| !known.contains(&key.fingerprint))
+        .flat_map(|key| key.packets)
+        .collect();
     if more.is_empty() {
         return Ok(first);
     }
-    let is_own = args.keyring.is_some() || rings.first().is_some_and(|ring| ring == Path::new(LEGACY_KEYRING));
+    let is_own = args.keyring.is_some()
+        || rings.first().is_some_and(|ring| ring == Path::new(LEGACY_KEYRING));
     if !is_own {
-        let name = first.as_deref().map_or("", |fingerprint| &fingerprint[fingerprint.len().saturating_sub(16)..]);
+        let name = first
+            .as_deref()
+            .map_or("", |fingerprint| &fingerprint[fingerprint.len().saturating_sub(16)..]);
         rings.insert(0, Path::new(KEYRING_DIR).join(format!("{name}.gpg")));
     }
     let ring = &rings[0];
-    if host.files().read(ring)?.is_some_and(|there| !there.trim_ascii().is_empty() && keys(&there).is_none()) {
-        let failure = Failure::new(format!("{} holds something else than keys of OpenPGP, which would be lost", ring.display()));
-        return Err(failure.hint("name another `keyring`; `gpg --export` turns a keybox into a file that apt reads").into());
+    if host
+        .files()
+        .read(ring)?
+        .is_some_and(|there| !there.trim_ascii().is_empty() && keys(&there).is_none())
+    {
+        let failure = Failure::new(format!(
+            "{} holds something else than keys of OpenPGP, which would be lost",
+            ring.display()
+        ));
+        return Err(failure
+            .hint(
+                "name another `keyring`; `gpg --export` turns a keybox into a file that apt reads",
+            )
+            .into());
     }
-    let own: Vec<u8> = read(host, ring)?.into_iter().flat_map(|key| key.packets).chain(more).collect();
+    let own: Vec<u8> =
+        read(host, ring)?.into_iter().flat_map(|key| key.packets).chain(more).collect();
     write(host, ring, own)?;
     Ok(first)
 }
@@ -174,7 +233,8 @@ fn remove(host: &mut Host, ring: &Path, id: &str) -> Result<(), ModuleError> {
         return Ok(());
     }
     if left.is_empty() {
-        host.files().converge(ring, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
+        host.files()
+            .converge(ring, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
         return Ok(());
     }
     write(host, ring, left.into_iter().flat_map(|key| key.packets).collect())
@@ -182,9 +242,16 @@ fn remove(host: &mut Host, ring: &Path, id: &str) -> Result<(), ModuleError> {
 
 fn write(host: &mut Host, ring: &Path, packets: Vec<u8>) -> Result<(), ModuleError> {
     // apt distinguishes armored from binary keyrings by their extension (apt-key(8)).
-    let content = if ring.extension().is_some_and(|ending| ending == "asc") { armored(&packets).into_bytes() } else { packets };
+    let content = if ring.extension().is_some_and(|ending| ending == "asc") {
+        armored(&packets).into_bytes()
+    } else {
+        packets
+    };
     let entry = Some(Entry::File(Content::of(content)));
-    host.files().converge(ring, &Desired { entry, mode: Some(Mode::Bits(0o644)), follow: true, ..Desired::default() })?;
+    host.files().converge(
+        ring,
+        &Desired { entry, mode: Some(Mode::Bits(0o644)), follow: true, ..Desired::default() },
+    )?;
     Ok(())
 }
 
@@ -194,21 +261,35 @@ fn source(args: &Args, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
         return Ok(byte_text::restored(data));
     }
     if let Some(file) = &args.file {
-        return host.files().read(file)?.ok_or_else(|| ModuleError::failed(format!("there is no file {} on the host", file.display())));
+        return host.files().read(file)?.ok_or_else(|| {
+            ModuleError::failed(format!("there is no file {} on the host", file.display()))
+        });
     }
     if let Some(url) = &args.url {
         return host.download_from(url, args.validate_certs).map(LargeContent::into_vec);
     }
     match (&args.keyserver, &args.id) {
         (Some(server), Some(id)) => host.download(&lookup(server, id)).map(LargeContent::into_vec),
-        (Some(_), None) => Err(ModuleError::failed("the argument `keyserver` needs the key's `id`")),
-        (None, _) => Err(Failure::new("missing what to add: give `data`, `file`, `url` or `keyserver`").into()),
+        (Some(_), None) => {
+            Err(ModuleError::failed("the argument `keyserver` needs the key's `id`"))
+        }
+        (None, _) => {
+            Err(Failure::new("missing what to add: give `data`, `file`, `url` or `keyserver`")
+                .into())
+        }
     }
 }
 
 /// Returns the HTTPS URL at which a keyserver serves the key `id`.
 pub(crate) fn lookup(server: &str, id: &str) -> String {
-    let host = server.split("://").last().unwrap_or(server).trim_end_matches('/').split(':').next().unwrap_or(server);
+    let host = server
+        .split("://")
+        .last()
+        .unwrap_or(server)
+        .trim_end_matches('/')
+        .split(':')
+        .next()
+        .unwrap_or(server);
     format!("https://{host}/pks/lookup?op=get&options=mr&search=0x{}", plain_id(id))
 }
 
@@ -227,9 +308,11 @@ mod tests {
         assert_eq!(changes.len(), 1);
         let id = &FINGERPRINT.trim()[24..];
         assert_eq!(returned(&outcome, "fp"), id);
-        let (_, changes) = bench.law(&MODULE, json!({"id": id, "url": "http://no.example/x", "keyring": ring}));
+        let (_, changes) =
+            bench.law(&MODULE, json!({"id": id, "url": "http://no.example/x", "keyring": ring}));
         assert!(changes.is_empty(), "what is there is not fetched");
-        let (outcome, _) = bench.law(&MODULE, json!({"id": id, "state": "absent", "keyring": ring}));
+        let (outcome, _) =
+            bench.law(&MODULE, json!({"id": id, "state": "absent", "keyring": ring}));
         assert_eq!(returned(&outcome, "after"), "[]");
         assert_eq!(bench.read("ring.gpg"), None);
     }
@@ -240,7 +323,8 @@ mod tests {
         bench.law(&MODULE, json!({"data": ARMORED, "keyring": "/scratch/ring.asc"}));
         assert_eq!(bench.read("ring.asc").as_deref().map(str::trim), Some(ARMORED.trim()));
         bench.write("box.gpg", "a keybox");
-        let message = bench.failure(&MODULE, json!({"data": ARMORED, "keyring": "/scratch/box.gpg"}));
+        let message =
+            bench.failure(&MODULE, json!({"data": ARMORED, "keyring": "/scratch/box.gpg"}));
         assert!(message.ends_with("which would be lost"), "{message}");
     }
 
@@ -248,10 +332,17 @@ mod tests {
     fn refuses_what_is_no_key_or_another() {
         let mut bench = Bench::new();
         let ring = "/scratch/ring.gpg";
-        assert_eq!(bench.failure(&MODULE, json!({"data": "xx", "keyring": ring})), "the data given holds no key of OpenPGP");
-        let message = bench.failure(&MODULE, json!({"data": ARMORED, "id": "DEADBEEF", "keyring": ring}));
+        assert_eq!(
+            bench.failure(&MODULE, json!({"data": "xx", "keyring": ring})),
+            "the data given holds no key of OpenPGP"
+        );
+        let message =
+            bench.failure(&MODULE, json!({"data": ARMORED, "id": "DEADBEEF", "keyring": ring}));
         assert!(message.starts_with("the key given is not DEADBEEF but "), "{message}");
-        assert_eq!(bench.failure(&MODULE, json!({"id": "nope", "state": "absent"})), "Invalid key_id: nope");
+        assert_eq!(
+            bench.failure(&MODULE, json!({"id": "nope", "state": "absent"})),
+            "Invalid key_id: nope"
+        );
         let nobody = json!({"id": "DEADBEEF", "keyserver": "127.0.0.1:9", "validate_certs": false, "keyring": ring});
         let message = bench.failure(&MODULE, nobody);
         assert!(message.contains("refused"), "{message}");

@@ -63,21 +63,42 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         None => (repo.to_string(), file_name(repo)),
     };
     // Only validate a line that will be written.
-    let Some(source) = Source::parse(&line).filter(|source| args.state == State::Absent || source.is_complete()) else {
+    let Some(source) =
+        Source::parse(&line).filter(|source| args.state == State::Absent || source.is_complete())
+    else {
         return Err(ModuleError::failed(format!("Invalid repository string: {}", args.repo)));
     };
     let files = files(host)?;
     let before = contents(host, &files)?;
     let (added, removed) = match args.state {
         State::Present => {
-            let name = args.filename.clone().map(|n| n.trim_end_matches(".list").to_string()).unwrap_or(default);
-            let name = name.chars().map(|c| if c.is_ascii_alphanumeric() || "._-".contains(c) { c } else { '_' }).collect::<String>();
-            (add(args, host, &source, &files, &Path::new(SOURCES_DIR).join(format!("{name}.list")))?, Vec::new())
+            let name = args
+                .filename
+                .clone()
+                .map(|n| n.trim_end_matches(".list").to_string())
+                .unwrap_or(default);
+            let name = name
+                .chars()
+                .map(|c| if c.is_ascii_alphanumeric() || "._-".contains(c) { c } else { '_' })
+                .collect::<String>();
+            (
+                add(
+                    args,
+                    host,
+                    &source,
+                    &files,
+                    &Path::new(SOURCES_DIR).join(format!("{name}.list")),
+                )?,
+                Vec::new(),
+            )
         }
         State::Absent => (Vec::new(), remove(host, &source, &files)?),
     };
     if args.update_cache && host.changed() {
-        let retries = Retries { times: args.update_cache_retries, longest: args.update_cache_retry_max_delay };
+        let retries = Retries {
+            times: args.update_cache_retries,
+            longest: args.update_cache_retry_max_delay,
+        };
         let options = AptOptions { lock_timeout: 60, ..AptOptions::default() };
         if let Err(why) = host.packages().fetch_lists(0, retries, &options, false) {
             // Roll back, because an unreachable source would break every later update.
@@ -98,7 +119,8 @@ struct Source {
 }
 
 impl Source {
-    /// Parses a `deb` or `deb-src` line of sources.list, also if commented out; `None` for any other line.
+    /// Parses a `deb` or `deb-src` line of sources.list, also if commented out; `None` for any
+    /// other line.
     fn parse(text: &str) -> Option<Source> {
         let text = text.trim();
         let (enabled, text) = match text.strip_prefix('#') {
@@ -126,14 +148,19 @@ impl Source {
 
     /// Formats the source as an enabled line of sources.list, with its comment.
     fn written(&self) -> String {
-        if self.comment.is_empty() { self.line.clone() } else { format!("{} # {}", self.line, self.comment) }
+        if self.comment.is_empty() {
+            self.line.clone()
+        } else {
+            format!("{} # {}", self.line, self.comment)
+        }
     }
 }
 
 /// Returns `/etc/apt/sources.list` and the `.list` files in sources.list.d.
 fn files(host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
     let names = host.files().list(Path::new(SOURCES_DIR))?.unwrap_or_default();
-    let lists = names.into_iter().filter(|n| n.ends_with(".list")).map(|n| Path::new(SOURCES_DIR).join(n));
+    let lists =
+        names.into_iter().filter(|n| n.ends_with(".list")).map(|n| Path::new(SOURCES_DIR).join(n));
     Ok(std::iter::once(PathBuf::from(SOURCES_LIST)).chain(lists).collect())
 }
 
@@ -153,9 +180,16 @@ fn contents(host: &mut Host, files: &[PathBuf]) -> Result<Vec<(PathBuf, Vec<u8>)
 }
 
 /// Restores the sources files to their content in `before`, and deletes newly created ones.
-fn restore(host: &mut Host, before: &[(PathBuf, Vec<u8>)], made: &[String]) -> Result<(), ModuleError> {
-    for path in made.iter().map(Path::new).filter(|path| !before.iter().any(|(file, _)| file == path)) {
-        host.files().converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
+fn restore(
+    host: &mut Host,
+    before: &[(PathBuf, Vec<u8>)],
+    made: &[String],
+) -> Result<(), ModuleError> {
+    for path in
+        made.iter().map(Path::new).filter(|path| !before.iter().any(|(file, _)| file == path))
+    {
+        host.files()
+            .converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
     }
     for (path, content) in before {
         let entry = Some(Entry::File(Content::of(content.clone())));
@@ -166,13 +200,23 @@ fn restore(host: &mut Host, before: &[(PathBuf, Vec<u8>)], made: &[String]) -> R
 
 /// Enables the source: uncomments it if it is commented out, otherwise appends it to the file
 /// `own`. Returns the file written, or nothing if the source was already enabled.
-fn add(args: &Args, host: &mut Host, source: &Source, files: &[PathBuf], own: &Path) -> Result<Vec<String>, ModuleError> {
+fn add(
+    args: &Args,
+    host: &mut Host,
+    source: &Source,
+    files: &[PathBuf],
+    own: &Path,
+) -> Result<Vec<String>, ModuleError> {
     let mut disabled = None;
     for file in files {
         let lines = host.lines(file)?;
         for (at, line) in lines.texts().enumerate() {
             match Source::parse(line).filter(|s| s.line == source.line) {
-                Some(found) if found.enabled => return host.declare_part(file, &lines.whole(), &Part::lines(line)).map(|()| Vec::new()),
+                Some(found) if found.enabled => {
+                    return host
+                        .declare_part(file, &lines.whole(), &Part::lines(line))
+                        .map(|()| Vec::new());
+                }
                 Some(_) => disabled = disabled.or(Some((file.clone(), at))),
                 None => {}
             }
@@ -181,7 +225,11 @@ fn add(args: &Args, host: &mut Host, source: &Source, files: &[PathBuf], own: &P
     let (file, lines) = match disabled {
         Some((file, at)) => {
             let mut lines = host.lines(&file)?;
-            host.declare_part(&file, &lines.whole(), &Part::lines(&source.written()).replacing(lines.text(at)))?;
+            host.declare_part(
+                &file,
+                &lines.whole(),
+                &Part::lines(&source.written()).replacing(lines.text(at)),
+            )?;
             lines.set(at, &source.written())?;
             (file, lines)
         }
@@ -199,19 +247,24 @@ fn add(args: &Args, host: &mut Host, source: &Source, files: &[PathBuf], own: &P
     Ok(vec![file.display().to_string()])
 }
 
-/// Removes the source's enabled lines from all files, and deletes a file left empty, except sources.list. Returns the files deleted.
+/// Removes the source's enabled lines from all files, and deletes a file left empty, except
+/// sources.list. Returns the files deleted.
 fn remove(host: &mut Host, source: &Source, files: &[PathBuf]) -> Result<Vec<String>, ModuleError> {
     let mut removed = Vec::new();
     for file in files {
         let old = host.lines(file)?;
         let mut left = old.clone();
-        left.retain(|line| !Source::parse(line).is_some_and(|there| there.enabled && there.line == source.line));
+        left.retain(|line| {
+            !Source::parse(line).is_some_and(|there| there.enabled && there.line == source.line)
+        });
         if left == old {
             continue;
         }
-        let gone = left.texts().all(|line| line.trim().is_empty()) && file != Path::new(SOURCES_LIST);
+        let gone =
+            left.texts().all(|line| line.trim().is_empty()) && file != Path::new(SOURCES_LIST);
         let entry = if gone { Entry::Absent } else { Entry::File(Content::of(left.bytes())) };
-        host.files().converge(file, &Desired { entry: Some(entry), follow: !gone, ..Desired::default() })?;
+        host.files()
+            .converge(file, &Desired { entry: Some(entry), follow: !gone, ..Desired::default() })?;
         if gone {
             removed.push(file.display().to_string());
         }
@@ -227,38 +280,64 @@ fn file_name(line: &str) -> String {
     bare.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '_' }).collect()
 }
 
-/// Returns a PPA's source line and default file name. For `state: present`, downloads and installs its signing key if that is missing.
+/// Returns a PPA's source line and default file name. For `state: present`, downloads and installs
+/// its signing key if that is missing.
 fn resolve_ppa(args: &Args, ppa: &str, host: &mut Host) -> Result<(String, String), ModuleError> {
     let (owner, name) = ppa.split_once('/').unwrap_or((ppa, "ppa"));
     let codename = match &args.codename {
         Some(codename) => word(codename)?.to_string(),
         None => {
             let release = text(host, Path::new("/etc/os-release"))?;
-            let field = release.lines().find_map(|l| l.strip_prefix("VERSION_CODENAME=")).map(|v| v.trim_matches('"').to_string());
-            field.ok_or_else(|| Failure::new("the release of this host has no name").hint("give `codename`"))?
+            let field = release
+                .lines()
+                .find_map(|l| l.strip_prefix("VERSION_CODENAME="))
+                .map(|v| v.trim_matches('"').to_string());
+            field.ok_or_else(|| {
+                Failure::new("the release of this host has no name").hint("give `codename`")
+            })?
         }
     };
-    let line = format!("deb https://ppa.launchpadcontent.net/{owner}/{name}/ubuntu {codename} main");
-    let plain = |s: &str| s.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '_' }).collect::<String>();
+    let line =
+        format!("deb https://ppa.launchpadcontent.net/{owner}/{name}/ubuntu {codename} main");
+    let plain = |s: &str| {
+        s.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '_' }).collect::<String>()
+    };
     let file = format!("ppa_{}_{}_{codename}", plain(owner), plain(name));
-    let ring = PathBuf::from(format!("/etc/apt/trusted.gpg.d/{}_{}.gpg", plain(owner), plain(name)));
+    let ring =
+        PathBuf::from(format!("/etc/apt/trusted.gpg.d/{}_{}.gpg", plain(owner), plain(name)));
     if args.state == State::Present && host.files().read(&ring)?.is_none() {
-        let about = host.download(&format!("https://launchpad.net/api/1.0/~{owner}/+archive/{name}"));
+        let about =
+            host.download(&format!("https://launchpad.net/api/1.0/~{owner}/+archive/{name}"));
         let about = about.map_err(|halt| match halt {
-            ModuleError::Failed(f) => ModuleError::failed(format!("failed to fetch PPA information, error was: {}", f.message)),
+            ModuleError::Failed(f) => ModuleError::failed(format!(
+                "failed to fetch PPA information, error was: {}",
+                f.message
+            )),
             other => other,
         })?;
         let about: serde_json::Value = serde_json::from_slice(&about).unwrap_or_default();
-        let Some(fingerprint) = about.get("signing_key_fingerprint").and_then(serde_json::Value::as_str) else {
-            return Err(ModuleError::failed(format!("failed to fetch PPA information: {ppa} has no key")));
+        let Some(fingerprint) =
+            about.get("signing_key_fingerprint").and_then(serde_json::Value::as_str)
+        else {
+            return Err(ModuleError::failed(format!(
+                "failed to fetch PPA information: {ppa} has no key"
+            )));
         };
-        let answer = host.download(&crate::packages::sources::apt_key::lookup("keyserver.ubuntu.com", fingerprint))?;
+        let answer = host.download(&crate::packages::sources::apt_key::lookup(
+            "keyserver.ubuntu.com",
+            fingerprint,
+        ))?;
         let keys = openpgp::keys(&answer).unwrap_or_default();
         let Some(key) = keys.into_iter().find(|k| k.is(fingerprint)) else {
-            return Err(ModuleError::failed(format!("the key server does not have the key {fingerprint} of {ppa}")));
+            return Err(ModuleError::failed(format!(
+                "the key server does not have the key {fingerprint} of {ppa}"
+            )));
         };
         let entry = Some(Entry::File(Content::of(key.packets)));
-        host.files().converge(&ring, &Desired { entry, mode: Some(Mode::Bits(0o644)), ..Desired::default() })?;
+        host.files().converge(
+            &ring,
+            &Desired { entry, mode: Some(Mode::Bits(0o644)), ..Desired::default() },
+        )?;
     }
     Ok((line, file))
 }
@@ -285,23 +364,36 @@ mod tests {
     fn lines_of_sources() {
         for (line, known) in [
             ("deb http://x.example/debian bookworm main", true),
-            ("deb-src [arch=amd64 signed-by=/k] http://x.example/debian bookworm main contrib", true),
+            (
+                "deb-src [arch=amd64 signed-by=/k] http://x.example/debian bookworm main contrib",
+                true,
+            ),
             ("deb http://x.example/deb ./", true),
             ("deb http://x.example/deb stable", false),
             ("xx yy", false),
             ("# a comment", false),
         ] {
-            assert_eq!(Source::parse(line).is_some_and(|source| source.is_complete()), known, "{line}");
+            assert_eq!(
+                Source::parse(line).is_some_and(|source| source.is_complete()),
+                known,
+                "{line}"
+            );
         }
         let off = Source::parse("#  deb   http://x.example/a b c # why").unwrap();
-        assert_eq!((off.enabled, off.written().as_str()), (false, "deb http://x.example/a b c # why"));
+        assert_eq!(
+            (off.enabled, off.written().as_str()),
+            (false, "deb http://x.example/a b c # why")
+        );
     }
 
     #[test]
     fn names_of_files() {
         for (line, name) in [
             ("deb http://example.com/debian bookworm main", "example_com_debian"),
-            ("deb [arch=amd64] https://artifacts.elastic.co/packages/6.x/apt stable main", "artifacts_elastic_co_packages_6_x_apt"),
+            (
+                "deb [arch=amd64] https://artifacts.elastic.co/packages/6.x/apt stable main",
+                "artifacts_elastic_co_packages_6_x_apt",
+            ),
             ("deb https://user:pass@x.example/deb/ ./", "x_example_deb"),
         ] {
             assert_eq!(file_name(line), name);

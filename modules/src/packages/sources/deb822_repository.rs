@@ -88,7 +88,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.state == State::Absent {
         let keys = [format!("{KEYRINGS}/{slug}.gpg"), format!("{KEYRINGS}/{slug}.asc")];
         for path in std::iter::once(&shown).chain(&keys) {
-            host.files().converge(Path::new(path), &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
+            host.files().converge(
+                Path::new(path),
+                &Desired { entry: Some(Entry::Absent), ..Desired::default() },
+            )?;
         }
         let outcome = Outcome::new().with("dest", shown).with("key_filename", keys[0].as_str());
         return Ok(outcome.with("repo", protocol::value::Value::Null));
@@ -99,9 +102,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let text = text(args, signed_by.as_deref())?;
     let entry = Some(Entry::File(Content::of(text.clone().into_bytes())));
-    host.files().converge(&dest, &Desired { entry, mode: Some(args.mode.clone()), follow: true, ..Desired::default() })?;
+    host.files().converge(
+        &dest,
+        &Desired { entry, mode: Some(args.mode.clone()), follow: true, ..Desired::default() },
+    )?;
     let key_file = key_file.map(|f| f.display().to_string());
-    let outcome = Outcome::new().with("dest", shown).with("key_filename", key_file).with("repo", text);
+    let outcome =
+        Outcome::new().with("dest", shown).with("key_filename", key_file).with("repo", text);
     host.describe(&dest, outcome)
 }
 
@@ -111,12 +118,19 @@ fn slug(name: &str) -> String {
     lower.chars().filter(|c| c.is_alphanumeric() || "._-".contains(*c)).collect()
 }
 
-/// Resolves `signed_by` into the value of `Signed-By` and the key file, if any. A URL is downloaded into `/etc/apt/keyrings`; an armored
-/// block is inlined.
-fn key(args: &Args, given: &str, slug: &str, host: &mut Host) -> Result<(Option<String>, Option<PathBuf>), ModuleError> {
+/// Resolves `signed_by` into the value of `Signed-By` and the key file, if any. A URL is downloaded
+/// into `/etc/apt/keyrings`; an armored block is inlined.
+fn key(
+    args: &Args,
+    given: &str,
+    slug: &str,
+    host: &mut Host,
+) -> Result<(Option<String>, Option<PathBuf>), ModuleError> {
     if given.contains("-----BEGIN PGP") {
         // In a multi-line field, lines are indented and an empty line is written as a dot.
-        let lines = given.trim().lines().map(|l| if l.trim().is_empty() { "    .".to_string() } else { format!("    {}", l.trim()) });
+        let lines = given.trim().lines().map(|l| {
+            if l.trim().is_empty() { "    .".to_string() } else { format!("    {}", l.trim()) }
+        });
         return Ok((Some(format!("\n{}", lines.collect::<Vec<_>>().join("\n"))), None));
     }
     if !given.contains("://") {
@@ -129,18 +143,24 @@ fn key(args: &Args, given: &str, slug: &str, host: &mut Host) -> Result<(Option<
     let end = if openpgp::is_armored(&content) { "asc" } else { "gpg" };
     let folder = Desired { entry: Some(Entry::Directory), ..Desired::default() };
     if host.files().stat_followed(Path::new(KEYRINGS))?.is_none() {
-        host.files().converge(Path::new(KEYRINGS), &Desired { mode: Some(Mode::Bits(0o755)), ..folder })?;
+        host.files()
+            .converge(Path::new(KEYRINGS), &Desired { mode: Some(Mode::Bits(0o755)), ..folder })?;
     }
     let file = Path::new(KEYRINGS).join(format!("{slug}.{end}"));
     let entry = Some(Entry::File(Content::of(content)));
-    host.files().converge(&file, &Desired { entry, mode: Some(args.mode.clone()), follow: true, ..Desired::default() })?;
+    host.files().converge(
+        &file,
+        &Desired { entry, mode: Some(args.mode.clone()), follow: true, ..Desired::default() },
+    )?;
     Ok((Some(file.display().to_string()), Some(file)))
 }
 
 /// Returns the file's content. Fields are sorted by argument name and capitalised as in Ansible;
 /// apt ignores their case.
 fn text(args: &Args, signed_by: Option<&str>) -> Result<String, ModuleError> {
-    let list = |values: &Option<Vec<String>>| values.as_ref().filter(|v| !v.is_empty()).map(|v| v.join(" "));
+    let list = |values: &Option<Vec<String>>| {
+        values.as_ref().filter(|v| !v.is_empty()).map(|v| v.join(" "))
+    };
     let flag = |value: Option<bool>| value.map(|v| if v { "yes" } else { "no" }.to_string());
     let types: Vec<&str> = args.types.iter().map(|t| t.word()).collect();
     let fields = [
@@ -171,7 +191,9 @@ fn text(args: &Args, signed_by: Option<&str>) -> Result<String, ModuleError> {
     for (name, value) in fields.into_iter().filter_map(|(name, value)| Some((name, value?))) {
         match value.strip_prefix('\n') {
             // A multi-line value with indented lines.
-            Some(block) if block.lines().all(|line| line.starts_with(' ')) => lines.push_str(&format!("{name}:{value}\n")),
+            Some(block) if block.lines().all(|line| line.starts_with(' ')) => {
+                lines.push_str(&format!("{name}:{value}\n"))
+            }
             _ => lines.push_str(&format!("{name}: {}\n", one(&value)?)),
         }
     }
@@ -204,7 +226,8 @@ mod tests {
     #[test]
     fn blocks_are_indented() {
         let mut bench = crate::tests::bench::Bench::new();
-        let given = "-----BEGIN PGP PUBLIC KEY BLOCK-----\n\nmDMEYCQj\n-----END PGP PUBLIC KEY BLOCK-----";
+        let given =
+            "-----BEGIN PGP PUBLIC KEY BLOCK-----\n\nmDMEYCQj\n-----END PGP PUBLIC KEY BLOCK-----";
         let args = args(json!({"name": "key", "signed_by": given}));
         let (signed_by, _) = key(&args, given, "key", &mut bench.host).unwrap();
         let expected = "X-Repolib-Name: key\nSigned-By:\n    -----BEGIN PGP PUBLIC KEY BLOCK-----\n    .\n    mDMEYCQj\n    -----END PGP PUBLIC KEY BLOCK-----\nTypes: deb\n";

@@ -44,15 +44,21 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     if args.purge && args.name.iter().all(|name| name.trim().is_empty()) {
         // This would disable every repository on the host.
-        let failure = Failure::new("argument `name` of `rhsm_repository` names no repository, and `purge` would disable all");
+        let failure = Failure::new(
+            "argument `name` of `rhsm_repository` names no repository, and `purge` would disable all",
+        );
         return Err(failure.hint("is the list that it is made of empty? `name: '*'` with `state: disabled` means all").into());
     }
     let mut all = list(host)?;
     let wanted = args.state == State::Enabled;
     let is_named = |id: &str| args.name.iter().any(|name| matches(name, id));
-    if let Some(name) = args.name.iter().find(|name| !all.iter().any(|one| matches(name, &one.id))) {
+    if let Some(name) = args.name.iter().find(|name| !all.iter().any(|one| matches(name, &one.id)))
+    {
         let failure = Failure::new(format!("{name} is not a valid repository ID"));
-        return Err(host.premature(failure.hint("`subscription-manager repos --list` shows those that the subscription has")));
+        return Err(host
+            .premature(failure.hint(
+                "`subscription-manager repos --list` shows those that the subscription has",
+            )));
     }
     let word = |on: bool| Value::str(if on { "enabled" } else { "disabled" });
     let (mut options, mut steps) = (Vec::new(), Vec::new());
@@ -66,10 +72,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     if !steps.is_empty() {
         let argv = ["subscription-manager", "repos"].map(str::to_string).into_iter().chain(options);
-        host.converge_together((KIND, "state"), &steps, &Command::new(argv), "the repositories cannot be changed")?;
+        host.converge_together(
+            (KIND, "state"),
+            &steps,
+            &Command::new(argv),
+            "the repositories cannot be changed",
+        )?;
     }
     let told = all.into_iter().map(|one| {
-        let texts = [("id", one.id), ("name", one.name), ("url", one.url)].map(|(key, text)| (key, Value::from(text)));
+        let texts = [("id", one.id), ("name", one.name), ("url", one.url)]
+            .map(|(key, text)| (key, Value::from(text)));
         Value::map(texts.into_iter().chain([("enabled", one.enabled.into())]))
     });
     Ok(Outcome::new().with("repositories", Value::list(told)))
@@ -78,7 +90,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Lists the subscription's repositories, taking earlier tasks of a plan into account.
 fn list(host: &mut Host) -> Result<Vec<Repository>, ModuleError> {
     let environment = vec![("LC_ALL".to_string(), "C".to_string())];
-    let output = host.query(&Command { environment, ..Command::new(["subscription-manager", "repos", "--list"]) })?;
+    let output = host.query(&Command {
+        environment,
+        ..Command::new(["subscription-manager", "repos", "--list"])
+    })?;
     let mut all = parse(&output.require("cannot list the repositories")?.text());
     for one in &mut all {
         if let Some(planned) = host.remembered(KIND, &format!("{} state", one.id)) {
@@ -91,7 +106,12 @@ fn list(host: &mut Host) -> Result<Vec<Repository>, ModuleError> {
 /// Parses blocks of `Repo ID:`, `Repo Name:`, `Repo URL:` and `Enabled:` lines.
 fn parse(text: &str) -> Vec<Repository> {
     let block = |block: &str| {
-        let field = |name: &str| block.lines().find_map(|line| line.strip_prefix(name)).map(|rest| rest.trim().to_string());
+        let field = |name: &str| {
+            block
+                .lines()
+                .find_map(|line| line.strip_prefix(name))
+                .map(|rest| rest.trim().to_string())
+        };
         Some(Repository {
             id: field("Repo ID:")?,
             name: field("Repo Name:")?,
@@ -121,13 +141,17 @@ mod tests {
             (json!({"name": "rhel-9-baseos"}), vec![]),
             (json!({"name": "rhel-9-extras"}), vec!["rhel-9-extras"]),
             (json!({"name": "*", "state": "disabled"}), vec!["rhel-9-baseos"]),
-            (json!({"name": "rhel-9-extras", "purge": true}), vec!["rhel-9-baseos", "rhel-9-extras"]),
+            (
+                json!({"name": "rhel-9-extras", "purge": true}),
+                vec!["rhel-9-baseos", "rhel-9-extras"],
+            ),
         ] {
             let environment = bench.environment.clone();
             bench.host.begin(false, environment);
             let args = Value::from_json(&given);
             (MODULE.converge)(args.as_map().unwrap(), &mut bench.host).expect("a plan");
-            let names: Vec<String> = bench.host.finish().into_iter().map(|change| change.name).collect();
+            let names: Vec<String> =
+                bench.host.finish().into_iter().map(|change| change.name).collect();
             bench.host.forget();
             assert_eq!(names, changed, "{given}");
         }

@@ -34,7 +34,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("rpm") {
         return Err(host.missing_program("rpm", "is this a host of Red Hat's family?"));
     }
-    let is_id = plain_id(&args.key).len() >= 8 && plain_id(&args.key).chars().all(|c| c.is_ascii_hexdigit());
+    let is_id = plain_id(&args.key).len() >= 8
+        && plain_id(&args.key).chars().all(|c| c.is_ascii_hexdigit());
     let content = match (args.key.contains("://"), is_id) {
         (true, _) => Some(host.download_from(&args.key, args.validate_certs)?),
         (false, true) => None,
@@ -46,8 +47,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let (id, fingerprint) = match &content {
         None => (plain_id(&args.key), None),
         Some(content) => {
-            let found = keys(content)
-                .ok_or_else(|| Failure::new(format!("Not a public key: {}", host::clients::http::without_password(&args.key))))?;
+            let found = keys(content).ok_or_else(|| {
+                Failure::new(format!(
+                    "Not a public key: {}",
+                    host::clients::http::without_password(&args.key)
+                ))
+            })?;
             let fingerprint = found[0].fingerprint.clone();
             (fingerprint.clone(), Some(fingerprint))
         }
@@ -56,26 +61,45 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         && !wanted.iter().any(|w| plain_id(w) == *has)
     {
         let wanted: Vec<String> = wanted.iter().map(|w| plain_id(w)).collect();
-        let message = format!("The specified fingerprint, '{}', does not match the key fingerprint '{has}'", wanted.join(", "));
+        let message = format!(
+            "The specified fingerprint, '{}', does not match the key fingerprint '{has}'",
+            wanted.join(", ")
+        );
         return Err(ModuleError::failed(message));
     }
     let short = id.get(id.len().saturating_sub(8)..).unwrap_or_default().to_lowercase();
     let there = Value::str("present");
     let wanted = if args.state == State::Present { there.clone() } else { Value::Null };
     let observe = |host: &mut Host| {
-        let said = host.query(&Command::new(["rpm", "-q", "gpg-pubkey", "--qf", "%{VERSION}\n"]))?.text();
-        Ok(if said.lines().any(|l| l.trim().ends_with(&short)) { there.clone() } else { Value::Null })
+        let said =
+            host.query(&Command::new(["rpm", "-q", "gpg-pubkey", "--qf", "%{VERSION}\n"]))?.text();
+        Ok(if said.lines().any(|l| l.trim().ends_with(&short)) {
+            there.clone()
+        } else {
+            Value::Null
+        })
     };
     let setting = Setting { kind: "rpm key", name: &id, field: "state" };
     if args.state == State::Absent {
-        let act =
-            |_: &Value| vec![Command::new(["rpm".to_string(), "--erase".into(), "--allmatches".into(), format!("gpg-pubkey-{short}")])];
+        let act = |_: &Value| {
+            vec![Command::new([
+                "rpm".to_string(),
+                "--erase".into(),
+                "--allmatches".into(),
+                format!("gpg-pubkey-{short}"),
+            ])]
+        };
         host.converge_setting(setting, &wanted, observe, act)?;
         return Ok(Outcome::new());
     }
     let Some(content) = content else {
         let known = host.setting(setting, observe)? != Value::Null;
-        let failure = || Failure::new(format!("When importing a key, a valid file must be given: rpm knows no {}", args.key));
+        let failure = || {
+            Failure::new(format!(
+                "When importing a key, a valid file must be given: rpm knows no {}",
+                args.key
+            ))
+        };
         return if known { Ok(Outcome::new()) } else { Err(failure().into()) };
     };
     let folder = PrivateFolder::new()?;

@@ -131,10 +131,14 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let present = args.state == State::Present;
     if present && args.baseurl.is_none() && args.mirrorlist.is_none() && args.metalink.is_none() {
-        return Err(ModuleError::failed("state is present but any of the following are missing: baseurl, mirrorlist, metalink"));
+        return Err(ModuleError::failed(
+            "state is present but any of the following are missing: baseurl, mirrorlist, metalink",
+        ));
     }
     if present && args.description.is_none() {
-        return Err(ModuleError::failed("state is present but all of the following are missing: description"));
+        return Err(ModuleError::failed(
+            "state is present but all of the following are missing: description",
+        ));
     }
     if host.files().stat_followed(&args.reposdir)?.is_none() {
         let message = format!("Repo directory '{}' does not exist.", args.reposdir.display());
@@ -145,10 +149,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let section = if present { Some(section(args)?) } else { None };
     let after = replace_section(&before, &args.name, section.as_deref());
     if present {
-        host.declare_part(&path, &before, &Part::new(PartKind::Section, &args.name, "repository", &args.name))?;
+        host.declare_part(
+            &path,
+            &before,
+            &Part::new(PartKind::Section, &args.name, "repository", &args.name),
+        )?;
     }
     if after.trim().is_empty() {
-        host.files().converge(&path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
+        host.files()
+            .converge(&path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
     } else {
         let entry = Some(Entry::File(Content::of(encoding::restored(&after))));
         host.files().converge(&path, &Desired { entry, ..args.desired() })?;
@@ -170,7 +179,8 @@ fn replace_section(text: &str, name: &str, section: Option<&str>) -> String {
     }
     let is = |part: &str| part.trim_start().starts_with(&format!("[{name}]"));
     let found = parts.iter().any(|part| is(part));
-    let kept = parts.iter().filter_map(|part| if is(part) { section.clone() } else { Some(part.clone()) });
+    let kept =
+        parts.iter().filter_map(|part| if is(part) { section.clone() } else { Some(part.clone()) });
     let mut out: String = kept.collect();
     if let Some(section) = section.filter(|_| !found) {
         if !out.is_empty() && !out.ends_with('\n') {
@@ -241,7 +251,8 @@ fn section(args: &Args) -> Result<String, ModuleError> {
     let mut lines = format!("[{}]\n", field(&args.name, |c| c == ']')?);
     for (name, value) in settings.into_iter().filter_map(|(name, value)| Some((name, value?))) {
         // A multi-line value continues on indented lines.
-        let parts = value.split('\n').map(|part| one(part.trim())).collect::<Result<Vec<_>, _>>()?;
+        let parts =
+            value.split('\n').map(|part| one(part.trim())).collect::<Result<Vec<_>, _>>()?;
         lines.push_str(&format!("{name} = {}\n", parts.join("\n\t")));
     }
     Ok(lines + "\n")
@@ -259,15 +270,20 @@ mod tests {
         let args = json!({"name": "epel", "description": "EPEL YUM repo", "baseurl": "https://x.example/$releasever", "gpgcheck": false,
             "exclude": ["a", "b"], "enabled": true, "reposdir": "/scratch"});
         bench.law(&MODULE, args);
-        let expected =
-            "[epel]\nbaseurl = https://x.example/$releasever\nenabled = 1\nexclude = a b\ngpgcheck = 0\nname = EPEL YUM repo\n\n";
+        let expected = "[epel]\nbaseurl = https://x.example/$releasever\nenabled = 1\nexclude = a b\ngpgcheck = 0\nname = EPEL YUM repo\n\n";
         assert_eq!(bench.read("epel.repo").unwrap(), expected);
         let other = json!({"name": "x", "file": "epel", "description": "X", "baseurl": ["a://b", "c://d"], "reposdir": "/scratch"});
         bench.law(&MODULE, other);
-        assert_eq!(bench.read("epel.repo").unwrap(), format!("{expected}[x]\nbaseurl = a://b\n\tc://d\nname = X\n\n"));
+        assert_eq!(
+            bench.read("epel.repo").unwrap(),
+            format!("{expected}[x]\nbaseurl = a://b\n\tc://d\nname = X\n\n")
+        );
         bench.law(&MODULE, json!({"name": "epel", "state": "absent", "reposdir": "/scratch"}));
         assert_eq!(bench.read("epel.repo").unwrap(), "[x]\nbaseurl = a://b\n\tc://d\nname = X\n\n");
-        bench.law(&MODULE, json!({"name": "x", "file": "epel", "state": "absent", "reposdir": "/scratch"}));
+        bench.law(
+            &MODULE,
+            json!({"name": "x", "file": "epel", "state": "absent", "reposdir": "/scratch"}),
+        );
         assert_eq!(bench.read("epel.repo"), None);
     }
 
@@ -275,6 +291,9 @@ mod tests {
     fn refuses_as_documented() {
         let mut bench = Bench::new();
         let message = bench.failure(&MODULE, json!({"name": "x", "reposdir": "/scratch"}));
-        assert_eq!(message, "state is present but any of the following are missing: baseurl, mirrorlist, metalink");
+        assert_eq!(
+            message,
+            "state is present but any of the following are missing: baseurl, mirrorlist, metalink"
+        );
     }
 }

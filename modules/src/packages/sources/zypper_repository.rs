@@ -67,10 +67,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let keys = args.auto_import_keys.then_some("--gpg-auto-import-keys");
     let refresh = |alias: Option<&str>, host: &mut Host| -> Result<(), ModuleError> {
-        let words = ["zypper", "--non-interactive"].into_iter().chain(keys).chain(["refresh"]).chain(alias);
-        host.execute(&Command::new(words).whole())?.map(|output| output.require("zypper refresh failed")).transpose().map(|_| ())
+        let words =
+            ["zypper", "--non-interactive"].into_iter().chain(keys).chain(["refresh"]).chain(alias);
+        host.execute(&Command::new(words).whole())?
+            .map(|output| output.require("zypper refresh failed"))
+            .transpose()
+            .map(|_| ())
     };
-    let outcome = Outcome::new().with("repodata", Value::map::<&str>([])).with("state", args.state.word());
+    let outcome =
+        Outcome::new().with("repodata", Value::map::<&str>([])).with("state", args.state.word());
     if args.repo.as_deref() == Some("*") || args.name.as_deref() == Some("*") {
         if !args.runrefresh {
             return Err(ModuleError::failed("repo=* can only be used with the runrefresh option."));
@@ -80,19 +85,28 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let wanted = wanted(args, host)?;
     let known = known(host)?;
-    let same = |one: &&Repository| one.alias == wanted.alias || !wanted.url.is_empty() && one.url == wanted.url;
+    let same = |one: &&Repository| {
+        one.alias == wanted.alias || !wanted.url.is_empty() && one.url == wanted.url
+    };
     let there: Vec<&Repository> = known.iter().filter(same).collect();
     if there.len() > 1 && !args.overwrite_multiple && args.state == State::Present {
         let names: Vec<&str> = there.iter().map(|one| one.alias.as_str()).collect();
-        let message = format!("More than one repo matched \"{}\": \"{}\".", wanted.alias, names.join(" "));
-        return Err(Failure::new(message).hint("`overwrite_multiple: true` takes the place of all of them").into());
+        let message =
+            format!("More than one repo matched \"{}\": \"{}\".", wanted.alias, names.join(" "));
+        return Err(Failure::new(message)
+            .hint("`overwrite_multiple: true` takes the place of all of them")
+            .into());
     }
     let target = match args.state {
         State::Present => shown(&wanted, args),
         State::Absent => Value::Null,
     };
     let alias = there.first().map_or(wanted.alias.as_str(), |one| one.alias.as_str()).to_string();
-    let setting = Setting { kind: "repository", name: if wanted.alias.is_empty() { &alias } else { &wanted.alias }, field: "settings" };
+    let setting = Setting {
+        kind: "repository",
+        name: if wanted.alias.is_empty() { &alias } else { &wanted.alias },
+        field: "settings",
+    };
     let observe = |host: &mut Host| {
         let known = self::known(host)?;
         let there: Vec<&Repository> = known.iter().filter(same).collect();
@@ -102,8 +116,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             _ => Value::list(there.iter().map(|one| Value::str(&one.alias))),
         })
     };
-    let settled = host.converge_setting(setting, &target, observe, |_| steps(args, &wanted, &there))?;
-    if args.state == State::Present && settled.differed && (args.runrefresh || args.auto_import_keys) {
+    let settled =
+        host.converge_setting(setting, &target, observe, |_| steps(args, &wanted, &there))?;
+    if args.state == State::Present
+        && settled.differed
+        && (args.runrefresh || args.auto_import_keys)
+    {
         refresh(Some(&wanted.alias), host)?;
     } else if args.state == State::Present && args.runrefresh {
         refresh(Some(&alias), host)?;
@@ -111,12 +129,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome.with("name", wanted.alias.as_str()))
 }
 
-/// Returns a URL without trailing slashes and without an empty host, as zypper prints it: `file:///srv/` becomes `file:/srv`.
+/// Returns a URL without trailing slashes and without an empty host, as zypper prints it:
+/// `file:///srv/` becomes `file:/srv`.
 fn normalized_url(url: &str) -> String {
     url.trim_end_matches('/').replacen(":///", ":/", 1)
 }
 
-/// Builds the repository that the task asks for; if `repo` names a `.repo` file, reads or downloads it for alias and URL.
+/// Builds the repository that the task asks for; if `repo` names a `.repo` file, reads or downloads
+/// it for alias and URL.
 fn wanted(args: &Args, host: &mut Host) -> Result<Repository, ModuleError> {
     let mut wanted = Repository {
         alias: args.name.clone().unwrap_or_default(),
@@ -133,12 +153,13 @@ fn wanted(args: &Args, host: &mut Host) -> Result<Repository, ModuleError> {
     if let Some(repo) = args.repo.as_deref().filter(|repo| repo.ends_with(".repo")) {
         let text = match repo.contains("://") {
             true => host.download_from(repo, true)?,
-            false => {
-                host.files().bulk(Path::new(repo))?.ok_or_else(|| Failure::new(format!("Error reading file {repo}: it is not there")))?
-            }
+            false => host.files().bulk(Path::new(repo))?.ok_or_else(|| {
+                Failure::new(format!("Error reading file {repo}: it is not there"))
+            })?,
         };
-        let (alias, url) = parse_repo_file(&String::from_utf8_lossy(&text))
-            .ok_or_else(|| Failure::new(format!("Invalid format, .repo file {repo} could not be parsed")))?;
+        let (alias, url) = parse_repo_file(&String::from_utf8_lossy(&text)).ok_or_else(|| {
+            Failure::new(format!("Invalid format, .repo file {repo} could not be parsed"))
+        })?;
         wanted.alias = args.name.clone().unwrap_or(alias);
         wanted.url = normalized_url(&url);
     }
@@ -151,13 +172,19 @@ fn wanted(args: &Args, host: &mut Host) -> Result<Repository, ModuleError> {
 /// Extracts the alias and URL from a `.repo` file.
 fn parse_repo_file(text: &str) -> Option<(String, String)> {
     let alias = text.lines().find_map(|line| line.trim().strip_prefix('[')?.strip_suffix(']'))?;
-    let url = text.lines().find_map(|line| line.split_once('=').filter(|(key, _)| ["baseurl", "url"].contains(&key.trim())))?.1;
+    let url = text
+        .lines()
+        .find_map(|line| {
+            line.split_once('=').filter(|(key, _)| ["baseurl", "url"].contains(&key.trim()))
+        })?
+        .1;
     Some((alias.to_string(), url.trim().to_string()))
 }
 
 /// Returns the repositories configured on the host.
 fn known(host: &mut Host) -> Result<Vec<Repository>, ModuleError> {
-    let output = host.query(&Command::new(["zypper", "--quiet", "--non-interactive", "--xmlout", "repos"]))?;
+    let output =
+        host.query(&Command::new(["zypper", "--quiet", "--non-interactive", "--xmlout", "repos"]))?;
     // Exit code 6 means that there are no repositories.
     if output.code == 6 {
         return Ok(Vec::new());
@@ -173,8 +200,17 @@ fn parse_repos(text: &str) -> Result<Vec<Repository>, String> {
     let repositories = (0..tree.nodes.len()).filter(|id| is(id, "repo"));
     Ok(repositories
         .map(|id| {
-            let of = |name: &str| tree.attributes(id).iter().find(|(own, _)| own.local == name).map_or("", |(_, value)| value.as_str());
-            let url = tree.nodes[id].children.iter().find(|child| is(child, "url")).map(|child| tree.string(*child));
+            let of = |name: &str| {
+                tree.attributes(id)
+                    .iter()
+                    .find(|(own, _)| own.local == name)
+                    .map_or("", |(_, value)| value.as_str())
+            };
+            let url = tree.nodes[id]
+                .children
+                .iter()
+                .find(|child| is(child, "url"))
+                .map(|child| tree.string(*child));
             Repository {
                 alias: of("alias").to_string(),
                 url: normalized_url(&url.unwrap_or_default()),
@@ -188,7 +224,8 @@ fn parse_repos(text: &str) -> Result<Vec<Repository>, String> {
         .collect())
 }
 
-/// Returns the repository's settings as a map to compare and show; description and priority only if the task gives them.
+/// Returns the repository's settings as a map to compare and show; description and priority only if
+/// the task gives them.
 fn shown(one: &Repository, args: &Args) -> Value {
     let mut pairs = vec![
         ("alias", Value::str(&one.alias)),
@@ -202,11 +239,14 @@ fn shown(one: &Repository, args: &Args) -> Value {
     Value::map(pairs)
 }
 
-/// Returns the commands that remove the matching repositories `there` and, unless `state` is `absent`, add the wanted one: zypper cannot
-/// modify every setting in place.
+/// Returns the commands that remove the matching repositories `there` and, unless `state` is
+/// `absent`, add the wanted one: zypper cannot modify every setting in place.
 fn steps(args: &Args, wanted: &Repository, there: &[&Repository]) -> Vec<Command> {
-    let zypper = |words: Vec<&str>| Command::new(["zypper", "--quiet", "--non-interactive"].into_iter().chain(words));
-    let mut steps: Vec<Command> = there.iter().map(|one| zypper(vec!["removerepo", &one.alias])).collect();
+    let zypper = |words: Vec<&str>| {
+        Command::new(["zypper", "--quiet", "--non-interactive"].into_iter().chain(words))
+    };
+    let mut steps: Vec<Command> =
+        there.iter().map(|one| zypper(vec!["removerepo", &one.alias])).collect();
     if args.state == State::Absent {
         return steps;
     }
@@ -237,15 +277,26 @@ mod tests {
         let known = parse_repos(REPOS).unwrap();
         assert_eq!(known.len(), 2);
         let oss = &known[0];
-        assert_eq!((oss.alias.as_str(), oss.url.as_str()), ("repo-oss", "http://download.opensuse.org/tumbleweed/repo/oss"));
-        assert_eq!((oss.description.as_str(), oss.priority, oss.enabled, oss.refresh, oss.checked), ("Main & more", 99, true, true, true));
-        assert_eq!((known[1].priority, known[1].enabled, known[1].refresh, known[1].checked), (50, false, false, false));
+        assert_eq!(
+            (oss.alias.as_str(), oss.url.as_str()),
+            ("repo-oss", "http://download.opensuse.org/tumbleweed/repo/oss")
+        );
+        assert_eq!(
+            (oss.description.as_str(), oss.priority, oss.enabled, oss.refresh, oss.checked),
+            ("Main & more", 99, true, true, true)
+        );
+        assert_eq!(
+            (known[1].priority, known[1].enabled, known[1].refresh, known[1].checked),
+            (50, false, false, false)
+        );
         assert!(parse_repos("nonsense").is_err());
     }
 
     #[test]
     fn repositories_are_compared_by_what_is_asked_for_and_made_anew() {
-        let of = |given: serde_json::Value| Args::parse("zypper_repository", Value::from_json(&given).as_map().unwrap()).unwrap();
+        let of = |given: serde_json::Value| {
+            Args::parse("zypper_repository", Value::from_json(&given).as_map().unwrap()).unwrap()
+        };
         let mut bench = Bench::new();
         let known = parse_repos(REPOS).unwrap();
         let mut same = |given: serde_json::Value, at: usize| {
@@ -268,11 +319,20 @@ mod tests {
             steps(&args, &wanted, there).iter().map(Command::line).collect::<Vec<_>>().join("; ")
         };
         assert_eq!(
-            lines(json!({"name": "a", "repo": "http://x/a/", "priority": 5, "description": "A b", "enabled": false}), &[&known[1]]),
+            lines(
+                json!({"name": "a", "repo": "http://x/a/", "priority": 5, "description": "A b", "enabled": false}),
+                &[&known[1]]
+            ),
             "zypper --quiet --non-interactive removerepo own; zypper --quiet --non-interactive addrepo --priority 5 --name 'A b' --gpgcheck --refresh --disable http://x/a a"
         );
-        assert_eq!(lines(json!({"name": "own", "state": "absent"}), &[&known[1]]), "zypper --quiet --non-interactive removerepo own");
-        assert_eq!(parse_repo_file("[a b]\nname=x\nbaseurl = http://x/y/\n"), Some(("a b".into(), "http://x/y/".into())));
+        assert_eq!(
+            lines(json!({"name": "own", "state": "absent"}), &[&known[1]]),
+            "zypper --quiet --non-interactive removerepo own"
+        );
+        assert_eq!(
+            parse_repo_file("[a b]\nname=x\nbaseurl = http://x/y/\n"),
+            Some(("a b".into(), "http://x/y/".into()))
+        );
         assert_eq!(parse_repo_file("no file"), None);
     }
 
@@ -283,17 +343,30 @@ mod tests {
         let said = "case \"$*\" in *repos) cat repos ;; *) echo \"$*\" >>said ;; esac";
         bench.program("zypper", format!("#!/bin/sh\ncd \"$(dirname \"$0\")\"\n{said}\n"));
         let both = json!({"name": "repo-oss", "repo": "http://x/own"});
-        assert_eq!(bench.failure(&MODULE, both.clone()), "More than one repo matched \"repo-oss\": \"repo-oss own\".");
+        assert_eq!(
+            bench.failure(&MODULE, both.clone()),
+            "More than one repo matched \"repo-oss\": \"repo-oss own\"."
+        );
         let told = |bench: &mut Bench, args: serde_json::Value, more: serde_json::Value| {
             std::fs::remove_file(bench.path("said")).ok();
             bench.run(true, &MODULE, merged(args, &more));
-            bench.read("said").unwrap_or_default().replace("--quiet ", "").replace("--non-interactive ", "")
+            bench
+                .read("said")
+                .unwrap_or_default()
+                .replace("--quiet ", "")
+                .replace("--non-interactive ", "")
         };
         let said = told(&mut bench, both, json!({"overwrite_multiple": true}));
-        assert_eq!(said, "removerepo repo-oss\nremoverepo own\naddrepo --gpgcheck --refresh http://x/own repo-oss\n");
+        assert_eq!(
+            said,
+            "removerepo repo-oss\nremoverepo own\naddrepo --gpgcheck --refresh http://x/own repo-oss\n"
+        );
         let there = json!({"name": "repo-oss", "repo": "http://download.opensuse.org/tumbleweed/repo/oss/"});
         assert_eq!(told(&mut bench, there.clone(), json!({})), "");
         assert_eq!(told(&mut bench, there, json!({"runrefresh": true})), "refresh repo-oss\n");
-        assert_eq!(told(&mut bench, json!({"repo": "*"}), json!({"runrefresh": true})), "refresh\n");
+        assert_eq!(
+            told(&mut bench, json!({"repo": "*"}), json!({"runrefresh": true})),
+            "refresh\n"
+        );
     }
 }

@@ -20,7 +20,12 @@ const FIELDS: [Field; 5] = [
     Field("minute", 0, 59, &[]),
     Field("hour", 0, 23, &[]),
     Field("day", 1, 31, &[]),
-    Field("month", 1, 12, &["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"]),
+    Field(
+        "month",
+        1,
+        12,
+        &["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"],
+    ),
     // Sunday is 0 and 7.
     Field("weekday", 0, 7, &["sun", "mon", "tue", "wed", "thu", "fri", "sat"]),
 ];
@@ -35,13 +40,16 @@ impl Field {
         !text.is_empty() && text.split(',').all(|part| self.part(part).is_some())
     }
 
-    /// Checks one comma-separated item of the field: `None` if it is invalid, `Some(false)` for a reversed range, which never matches, else
-    /// `Some(true)`.
+    /// Checks one comma-separated item of the field: `None` if it is invalid, `Some(false)` for a
+    /// reversed range, which never matches, else `Some(true)`.
     fn part(&self, part: &str) -> Option<bool> {
-        let (span, step) = part.split_once('/').map_or((part, None), |(span, step)| (span, Some(step)));
+        let (span, step) =
+            part.split_once('/').map_or((part, None), |(span, step)| (span, Some(step)));
         if let Some(step) = step {
             let digits = step.chars().all(|c| c.is_ascii_digit());
-            step.parse::<u32>().ok().filter(|step| digits && *step > 0 && (span == "*" || span.contains('-')))?;
+            step.parse::<u32>()
+                .ok()
+                .filter(|step| digits && *step > 0 && (span == "*" || span.contains('-')))?;
         }
         match span.split_once(['-', '~']) {
             Some((from, to)) => Some(self.number(from)? <= self.number(to)?),
@@ -50,11 +58,17 @@ impl Field {
         }
     }
 
-    /// Parses a number or the name of a month or weekday; `None` if it is invalid or outside the field's range.
+    /// Parses a number or the name of a month or weekday; `None` if it is invalid or outside the
+    /// field's range.
     fn number(&self, text: &str) -> Option<u32> {
-        let word = self.3.iter().position(|word| word.eq_ignore_ascii_case(text)).map(|at| at as u32 + self.1);
+        let word = self
+            .3
+            .iter()
+            .position(|word| word.eq_ignore_ascii_case(text))
+            .map(|at| at as u32 + self.1);
         let digits = text.chars().all(|c| c.is_ascii_digit());
-        word.or_else(|| text.parse().ok().filter(|_| digits)).filter(|number| (self.1..=self.2).contains(number))
+        word.or_else(|| text.parse().ok().filter(|_| digits))
+            .filter(|number| (self.1..=self.2).contains(number))
     }
 }
 
@@ -64,13 +78,25 @@ pub(super) fn check(args: &Args, job: &str, host: &mut Host) -> Result<(), Modul
     for (field, text) in FIELDS.iter().zip(given) {
         if !field.reads(text.trim()) {
             let Field(name, least, most, words) = field;
-            let words = words.first().zip(words.last()).map_or_else(String::new, |(first, last)| format!(" or {first} to {last}"));
-            let message = format!("argument `{name}` of `cron` cannot be {text:?}: cron would pass over the whole crontab");
+            let words = words
+                .first()
+                .zip(words.last())
+                .map_or_else(String::new, |(first, last)| format!(" or {first} to {last}"));
+            let message = format!(
+                "argument `{name}` of `cron` cannot be {text:?}: cron would pass over the whole crontab"
+            );
             let failure = Failure::new(message);
-            return Err(failure.hint(format!("`{name}` is {least} to {most}{words}, `*`, `*/2`, a range or a list")).into());
+            return Err(failure
+                .hint(format!(
+                    "`{name}` is {least} to {most}{words}, `*`, `*/2`, a range or a list"
+                ))
+                .into());
         }
         if text.trim().split(',').any(|part| field.part(part) == Some(false)) {
-            host.warn(format!("cron finds no time in the {} {text:?}: a range goes from the lower to the higher", field.0));
+            host.warn(format!(
+                "cron finds no time in the {} {text:?}: a range goes from the lower to the higher",
+                field.0
+            ));
         }
     }
     require_short(job, host)
@@ -80,7 +106,9 @@ pub(super) fn check(args: &Args, job: &str, host: &mut Host) -> Result<(), Modul
 /// too.
 pub(super) fn tell_unreadable(file: &Path, text: &str, host: &mut Host) {
     let path = host.files().followed(&Path::new(FOLDER).join(file)).unwrap_or_default();
-    if let Some((number, line)) = first_invalid_line(text).filter(|_| path.parent() == Some(Path::new(FOLDER))) {
+    if let Some((number, line)) =
+        first_invalid_line(text).filter(|_| path.parent() == Some(Path::new(FOLDER)))
+    {
         let shown = encoding::legible(line);
         host.warn(format!(
             "nothing in {} will run: cron cannot read its line {number}, `{shown}`, and passes over all others",
@@ -95,7 +123,8 @@ fn first_invalid_line(text: &str) -> Option<(usize, &str)> {
     let lines = text.lines().map(str::trim).zip(1..).filter(|(line, _)| is_timed(line));
     let reads = |line: &str| {
         let words: Vec<&str> = line.split_whitespace().collect();
-        words.len() > FIELDS.len() && FIELDS.iter().zip(words).all(|(field, word)| field.reads(word))
+        words.len() > FIELDS.len()
+            && FIELDS.iter().zip(words).all(|(field, word)| field.reads(word))
     };
     lines.filter(|(line, _)| !reads(line)).map(|(line, number)| (number, line)).next()
 }
@@ -106,7 +135,9 @@ pub(super) fn require_short(text: &str, host: &Host) -> Result<(), ModuleError> 
     match text.len() > MAX_LINE_BYTES && !host.has_program("crond") {
         true => Err(lines::refused(
             text,
-            &format!("is too long: cron reads {MAX_LINE_BYTES} characters, and would pass over the whole crontab"),
+            &format!(
+                "is too long: cron reads {MAX_LINE_BYTES} characters, and would pass over the whole crontab"
+            ),
         )),
         false => Ok(()),
     }
@@ -119,7 +150,10 @@ pub(super) fn check_user(file: &Path, user: &str, host: &mut Host) -> Result<(),
     if file.parent() != Some(Path::new(FOLDER)) || host.accounts().user(user)?.is_some() {
         return Ok(());
     }
-    let message = format!("cron would pass over all of {}: there is no user {user} on this host", file.display());
+    let message = format!(
+        "cron would pass over all of {}: there is no user {user} on this host",
+        file.display()
+    );
     Err(match host.may_still_come(HostObject::User(user)) {
         Some(_) if host.supposes() => return Ok(()),
         Some(why) => ModuleError::Unknown(format!("the user {user} ({why})")),
@@ -129,10 +163,16 @@ pub(super) fn check_user(file: &Path, user: &str, host: &mut Host) -> Result<(),
 
 /// Returns a warning if cron would silently ignore this file of `/etc/cron.d` because of its name.
 pub(super) fn passes_over(file: &Path, host: &Host) -> Option<String> {
-    let name = file.file_name().filter(|_| file.parent() == Some(Path::new(FOLDER)))?.to_string_lossy().into_owned();
+    let name = file
+        .file_name()
+        .filter(|_| file.parent() == Some(Path::new(FOLDER)))?
+        .to_string_lossy()
+        .into_owned();
     let proper = match host.has_program("crond") {
         true => {
-            !name.starts_with('.') && !name.ends_with('~') && ![".rpmsave", ".rpmorig", ".rpmnew"].iter().any(|end| name.ends_with(end))
+            !name.starts_with('.')
+                && !name.ends_with('~')
+                && ![".rpmsave", ".rpmorig", ".rpmnew"].iter().any(|end| name.ends_with(end))
         }
         false => name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_')),
     };
@@ -147,7 +187,10 @@ pub(super) fn variable(name: &str, value: &str) -> Result<String, ModuleError> {
     match (value.contains('"'), value.contains('\'')) {
         (false, _) => Ok(format!("{name}=\"{value}\"")),
         (true, false) => Ok(format!("{name}='{value}'")),
-        (true, true) => Err(lines::refused(value, "may not hold both kinds of quotes: cron could not tell where it ends")),
+        (true, true) => Err(lines::refused(
+            value,
+            "may not hold both kinds of quotes: cron could not tell where it ends",
+        )),
     }
 }
 
@@ -157,7 +200,9 @@ mod tests {
 
     #[test]
     fn times_that_cron_reads() {
-        let reads = |name: &str, text: &str| FIELDS.iter().find(|field| field.0 == name).unwrap().reads(text);
+        let reads = |name: &str, text: &str| {
+            FIELDS.iter().find(|field| field.0 == name).unwrap().reads(text)
+        };
         for (name, text) in [
             ("minute", "*"),
             ("minute", "0,15-20,*/7"),
@@ -199,7 +244,10 @@ mod tests {
     #[test]
     fn one_line_silences_a_file() {
         let unread = |text: &str| first_invalid_line(text).map(|(number, _)| number);
-        assert_eq!(unread("# 99 x\nPATH=/bin\nA = 5 4\n@daily root x\n*/5 1-3 * jan mon root x\n\n"), None);
+        assert_eq!(
+            unread("# 99 x\nPATH=/bin\nA = 5 4\n@daily root x\n*/5 1-3 * jan mon root x\n\n"),
+            None
+        );
         for line in ["* 25 * * * root x", "5 4 * *", "61 * * * * root x", "* * * * *"] {
             assert_eq!(unread(&format!("#\n{line}\n* * * * * root x\n")), Some(2), "{line}");
         }

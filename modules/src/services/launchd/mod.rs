@@ -61,17 +61,26 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let setting = Setting { kind: "service", name: &args.name, field: "state" };
     let previous = Job::find(&args.name, host)?;
     let before = host.setting(setting, |_| Ok(previous.state()))?;
-    let steps = steps(args, before.as_str().unwrap_or_default(), described, &plist.display().to_string());
+    let steps =
+        steps(args, before.as_str().unwrap_or_default(), described, &plist.display().to_string());
     if let Some(wanted) = steps.wanted.clone() {
         run_launchctl(args, host, &before, &wanted, &steps.commands)?;
     }
     let foreseen = !host.is_live() && steps.wanted.is_some();
     let current = if foreseen { steps.wanted.unwrap_or_default() } else { before.clone() };
-    let mut status = vec![("previous_state", before), ("previous_pid", previous.pid()), ("error", Value::str(""))];
+    let mut status = vec![
+        ("previous_state", before),
+        ("previous_pid", previous.pid()),
+        ("error", Value::str("")),
+    ];
     if foreseen {
         let runs = current.as_str() != Some("stopped") && current.as_str() != Some("unloaded");
         let pid = if runs { Value::unknown("the number of its process") } else { Value::str("-") };
-        status.extend([("current_state", current), ("current_pid", pid), ("status_code", Value::unknown("how it ended the last time"))]);
+        status.extend([
+            ("current_state", current),
+            ("current_pid", pid),
+            ("status_code", Value::unknown("how it ended the last time")),
+        ]);
     } else {
         let now = Job::find(&args.name, host)?;
         status.extend([
@@ -111,22 +120,40 @@ fn steps(args: &Args, before: &str, anew: bool, file: &str) -> Steps {
     }
     commands.extend(does.map(|verb| [verb.to_owned(), args.name.clone()]));
     // Whether the service runs after a reload depends on its plist.
-    let wanted = if wanted.is_empty() { Value::unknown("whether it starts by itself") } else { Value::str(wanted) };
+    let wanted = if wanted.is_empty() {
+        Value::unknown("whether it starts by itself")
+    } else {
+        Value::str(wanted)
+    };
     Steps { wanted: Some(wanted), commands }
 }
 
 /// Runs the `launchctl` commands and records the change of state; a plan only records it.
-fn run_launchctl(args: &Args, host: &mut Host, before: &Value, wanted: &Value, commands: &[[String; 2]]) -> Result<(), ModuleError> {
+fn run_launchctl(
+    args: &Args,
+    host: &mut Host,
+    before: &Value,
+    wanted: &Value,
+    commands: &[[String; 2]],
+) -> Result<(), ModuleError> {
     let Some((last, first)) = commands.split_last() else { return Ok(()) };
     let command = |[verb, what]: &[String; 2]| Command::new(["launchctl", verb, what]);
     let doing = |[verb, what]: &[String; 2]| format!("`launchctl {verb} {what}` failed");
     for step in first {
-        host.perform(&command(step).whole())?.map(|output| output.require(&doing(step))).transpose()?;
+        host.perform(&command(step).whole())?
+            .map(|output| output.require(&doing(step)))
+            .transpose()?;
     }
     if let Some(state @ (State::Restarted | State::Reloaded)) = args.state {
         // These states run their commands every time.
-        host.record(Change::new(Action::Run, "service", args.name.as_str()).field("state", Value::Null, Value::str(state.word())));
-        host.perform(&command(last).whole())?.map(|output| output.require(&doing(last))).transpose()?;
+        host.record(Change::new(Action::Run, "service", args.name.as_str()).field(
+            "state",
+            Value::Null,
+            Value::str(state.word()),
+        ));
+        host.perform(&command(last).whole())?
+            .map(|output| output.require(&doing(last)))
+            .transpose()?;
     } else {
         let step = (args.name.clone(), before.clone(), wanted.clone());
         host.converge_together(("service", "state"), &[step], &command(last), &doing(last))?;
@@ -134,7 +161,8 @@ fn run_launchctl(args: &Args, host: &mut Host, before: &Value, wanted: &Value, c
     Ok(())
 }
 
-/// Returns the path of the service's plist, searching `PLIST_DIRS` in order; fails if there is none.
+/// Returns the path of the service's plist, searching `PLIST_DIRS` in order; fails if there is
+/// none.
 fn find(args: &Args, host: &mut Host) -> Result<PathBuf, ModuleError> {
     let name = args.plist.clone().unwrap_or_else(|| format!("{}.plist", args.name));
     for folder in PLIST_DIRS {
@@ -143,11 +171,13 @@ fn find(args: &Args, host: &mut Host) -> Result<PathBuf, ModuleError> {
             return Ok(path);
         }
     }
-    let failure = Failure::new(format!("Unable to find the plist file {name} for service {}", args.name));
+    let failure =
+        Failure::new(format!("Unable to find the plist file {name} for service {}", args.name));
     Err(failure.hint(format!("it is looked for in {}", PLIST_DIRS.join(", "))).into())
 }
 
-/// Sets `RunAtLoad` and `KeepAlive` in the plist as `enabled` and `force_stop` ask. Returns true if the file changed.
+/// Sets `RunAtLoad` and `KeepAlive` in the plist as `enabled` and `force_stop` ask. Returns true if
+/// the file changed.
 fn update_plist(args: &Args, plist: &Path, host: &mut Host) -> Result<bool, ModuleError> {
     let keeps = args.state == Some(State::Stopped);
     if args.enabled.is_none() && !keeps {
@@ -156,10 +186,17 @@ fn update_plist(args: &Args, plist: &Path, host: &mut Host) -> Result<bool, Modu
     let bytes = host.files().read(plist)?.unwrap_or_default();
     let mut text = String::from_utf8_lossy(&bytes).into_owned();
     if keeps && !args.force_stop && property_list::has(&text, "KeepAlive") {
-        host.warn(format!("launchd starts {} again, as its `KeepAlive` says; `force_stop: true` changes that", args.name));
+        host.warn(format!(
+            "launchd starts {} again, as its `KeepAlive` says; `force_stop: true` changes that",
+            args.name
+        ));
     }
-    let off = (keeps && args.force_stop && property_list::has(&text, "KeepAlive")).then_some(("KeepAlive", false));
-    let start = args.enabled.filter(|on| property_list::has(&text, "RunAtLoad") != *on).map(|on| ("RunAtLoad", on));
+    let off = (keeps && args.force_stop && property_list::has(&text, "KeepAlive"))
+        .then_some(("KeepAlive", false));
+    let start = args
+        .enabled
+        .filter(|on| property_list::has(&text, "RunAtLoad") != *on)
+        .map(|on| ("RunAtLoad", on));
     for (key, on) in off.into_iter().chain(start) {
         text = property_list::with(&text, key, on).ok_or_else(|| {
             let failure = Failure::new(format!("{} is no property list in XML", plist.display()));
@@ -184,7 +221,10 @@ struct Job {
 impl Job {
     /// Looks up the service in `launchctl list`; one that is not listed is returned as not loaded.
     fn find(name: &str, host: &mut Host) -> Result<Job, ModuleError> {
-        let listed = host.query(&Command::new(["launchctl", "list"]))?.require("launchctl cannot list the services")?.text();
+        let listed = host
+            .query(&Command::new(["launchctl", "list"]))?
+            .require("launchctl cannot list the services")?
+            .text();
         // Each line has three columns: the PID or `-`, the last exit status, and the label.
         let found = listed.lines().find_map(|line| {
             let mut columns = line.splitn(3, '\t');
@@ -192,7 +232,11 @@ impl Job {
             (label.trim() == name).then(|| (pid.trim().to_owned(), status.trim().to_owned()))
         });
         let (pid, status) = found.map_or((None, None), |(pid, status)| (Some(pid), Some(status)));
-        Ok(Job { loaded: pid.is_some(), pid: pid.filter(|pid| pid != "-").map(Value::from), status })
+        Ok(Job {
+            loaded: pid.is_some(),
+            pid: pid.filter(|pid| pid != "-").map(Value::from),
+            status,
+        })
     }
 
     fn pid(&self) -> Value {
@@ -227,7 +271,8 @@ case "$1" in
 esac
 "#;
 
-    const JOB: &str = "<plist version=\"1.0\">\n<dict>\n\t<key>KeepAlive</key>\n\t<true/>\n</dict>\n</plist>\n";
+    const JOB: &str =
+        "<plist version=\"1.0\">\n<dict>\n\t<key>KeepAlive</key>\n\t<true/>\n</dict>\n</plist>\n";
 
     fn of(more: serde_json::Value) -> serde_json::Value {
         merged(json!({"name": "org.shop", "plist": "/scratch/org.shop.plist"}), &more)
@@ -240,7 +285,10 @@ esac
         bench.write("org.shop.plist", JOB);
         let mut said = |args: serde_json::Value| {
             let (outcome, _) = bench.law(&MODULE, of(args));
-            let said = bench.read("said").unwrap_or_default().replace(&bench.path("").display().to_string(), "");
+            let said = bench
+                .read("said")
+                .unwrap_or_default()
+                .replace(&bench.path("").display().to_string(), "");
             bench.write("said", "");
             (said, returned(&outcome, "status"))
         };
@@ -274,7 +322,10 @@ esac
             bench.write("said", "");
             let (_, changes) = bench.apply(&MODULE, of(json!({"state": state})));
             assert_eq!(planned, changes);
-            assert_eq!(bench.read("said").unwrap().replace(&bench.path("").display().to_string(), ""), steps);
+            assert_eq!(
+                bench.read("said").unwrap().replace(&bench.path("").display().to_string(), ""),
+                steps
+            );
         }
     }
 
@@ -289,6 +340,10 @@ esac
                 .contains("Unable to find the plist file org.shop.plist")
         );
         bench.write("org.shop.plist", "bplist00");
-        assert!(bench.failure(&MODULE, of(json!({"enabled": true}))).contains("is no property list in XML"));
+        assert!(
+            bench
+                .failure(&MODULE, of(json!({"enabled": true})))
+                .contains("is no property list in XML")
+        );
     }
 }

@@ -16,8 +16,13 @@ pub(super) fn with(text: &str, key: &str, on: bool) -> Option<String> {
     }
     let line = text[..end].rfind('\n').map_or(end, |line| line + 1);
     // Reuse the indentation only if the closing tag is on its own line.
-    let (before, indent) = if text[line..end].trim().is_empty() { (line, &text[line..end]) } else { (end, "") };
-    Some(format!("{}{indent}\t<key>{key}</key>\n{indent}\t{value}\n{}", &text[..before], &text[before..]))
+    let (before, indent) =
+        if text[line..end].trim().is_empty() { (line, &text[line..end]) } else { (end, "") };
+    Some(format!(
+        "{}{indent}\t<key>{key}</key>\n{indent}\t{value}\n{}",
+        &text[..before],
+        &text[before..]
+    ))
 }
 
 /// Returns true if the plist's top-level dictionary has `key` with any value but `<false/>`.
@@ -67,16 +72,33 @@ mod tests {
                     <dict><key>RunAtLoad</key><true/></dict>\n\t<key>KeepAlive</key>\n\t<dict>\n\t\t<key>A</key><false/>\n\t</dict>\n</dict>\n</plist>\n";
         assert!(!has(text, "RunAtLoad") && has(text, "KeepAlive"));
         let set = with(text, "RunAtLoad", true).unwrap();
-        assert_eq!(set, text.replace("\n</dict>\n</plist>", "\n\t<key>RunAtLoad</key>\n\t<true/>\n</dict>\n</plist>"));
+        assert_eq!(
+            set,
+            text.replace(
+                "\n</dict>\n</plist>",
+                "\n\t<key>RunAtLoad</key>\n\t<true/>\n</dict>\n</plist>"
+            )
+        );
         assert!(has(&set, "RunAtLoad"));
         let kept = with(&set, "KeepAlive", false).unwrap();
-        assert!(kept.contains("<key>KeepAlive</key>\n\t<false/>\n\t<key>RunAtLoad</key>"), "{kept}");
+        assert!(
+            kept.contains("<key>KeepAlive</key>\n\t<false/>\n\t<key>RunAtLoad</key>"),
+            "{kept}"
+        );
         assert_eq!(with(&kept, "KeepAlive", false), Some(kept.clone()));
         assert_eq!(
             with("<plist><dict></dict></plist>", "A", false).as_deref(),
             Some("<plist><dict>\t<key>A</key>\n\t<false/>\n</dict></plist>")
         );
-        for wrong in ["", "bplist00", "<plist><dict>", "<plist></dict></plist>", "<plist><dict/></plist>", "<a", "<!--"] {
+        for wrong in [
+            "",
+            "bplist00",
+            "<plist><dict>",
+            "<plist></dict></plist>",
+            "<plist><dict/></plist>",
+            "<a",
+            "<!--",
+        ] {
             assert_eq!(with(wrong, "A", true), None, "{wrong}");
         }
     }

@@ -12,34 +12,70 @@ const MAX_LISTED: usize = 10;
 
 impl Git<'_> {
     /// Lists the local refs under the prefixes `below`, as (ref name, object hash).
-    fn local_refs(&self, host: &mut Host, below: &[&str]) -> Result<Vec<(String, String)>, ModuleError> {
-        let words = ["for-each-ref", "--format=%(objectname) %(refname)"].iter().chain(below).copied().collect::<Vec<_>>();
-        let said = self.ask(host, &words)?.require(&format!("cannot list the branches of {}", self.shown()))?.text();
-        Ok(said.lines().filter_map(|line| line.split_once(' ')).map(|(commit, name)| (name.to_owned(), commit.to_owned())).collect())
+    fn local_refs(
+        &self,
+        host: &mut Host,
+        below: &[&str],
+    ) -> Result<Vec<(String, String)>, ModuleError> {
+        let words = ["for-each-ref", "--format=%(objectname) %(refname)"]
+            .iter()
+            .chain(below)
+            .copied()
+            .collect::<Vec<_>>();
+        let said = self
+            .ask(host, &words)?
+            .require(&format!("cannot list the branches of {}", self.shown()))?
+            .text();
+        Ok(said
+            .lines()
+            .filter_map(|line| line.split_once(' '))
+            .map(|(commit, name)| (name.to_owned(), commit.to_owned()))
+            .collect())
     }
 
-    /// Fetches the remote's branches and tags into an existing bare repository whose HEAD is `before`. Refuses to lose commits unless
-    /// `force` is set.
-    pub(super) fn update_bare(&self, host: &mut Host, before: Option<String>) -> Result<Outcome, ModuleError> {
+    /// Fetches the remote's branches and tags into an existing bare repository whose HEAD is
+    /// `before`. Refuses to lose commits unless `force` is set.
+    pub(super) fn update_bare(
+        &self,
+        host: &mut Host,
+        before: Option<String>,
+    ) -> Result<Outcome, ModuleError> {
         let (moved, url) = self.moved(host)?;
         let names = self.remote(host, true)?;
         // An unknown version is an error, even though all refs are fetched.
         self.wanted_here(host, &names)?;
         let here = self.local_refs(host, &["refs/heads", "refs/tags"])?;
-        let is_ref = |name: &str| name.starts_with("refs/heads/") || name.starts_with("refs/tags/") && !name.ends_with("^{}");
-        let others: Vec<&(String, String)> = names.iter().filter(|pair| is_ref(&pair.0) && !here.contains(pair)).collect();
+        let is_ref = |name: &str| {
+            name.starts_with("refs/heads/")
+                || name.starts_with("refs/tags/") && !name.ends_with("^{}")
+        };
+        let others: Vec<&(String, String)> =
+            names.iter().filter(|pair| is_ref(&pair.0) && !here.contains(pair)).collect();
         let shown = self.ask(host, &["symbolic-ref", "--quiet", "HEAD"])?.success_text();
-        let after = names.iter().find(|(name, _)| Some(name) == shown.as_ref()).map(|(_, commit)| commit.clone()).or(before.clone());
+        let after = names
+            .iter()
+            .find(|(name, _)| Some(name) == shown.as_ref())
+            .map(|(_, commit)| commit.clone())
+            .or(before.clone());
         if others.is_empty() && !moved {
             self.verify(host, false)?;
             self.archive(host, after.as_deref().unwrap_or("HEAD"), false)?;
             return Ok(self.outcome(before.clone(), before).with("remote_url_changed", false));
         }
         let lost = self.lost_bare_commits(host, &names, &here, &others)?;
-        let mut change = self.tell_move(Change::new(Action::Update, "repository", self.shown()), moved, url.as_deref());
+        let mut change = self.tell_move(
+            Change::new(Action::Update, "repository", self.shown()),
+            moved,
+            url.as_deref(),
+        );
         for (name, commit) in &others {
-            let now = here.iter().find(|(known, _)| known == name).map(|(_, commit)| commit.as_str());
-            change = change.field(name.trim_start_matches("refs/heads/").trim_start_matches("refs/"), now, commit.as_str());
+            let now =
+                here.iter().find(|(known, _)| known == name).map(|(_, commit)| commit.as_str());
+            change = change.field(
+                name.trim_start_matches("refs/heads/").trim_start_matches("refs/"),
+                now,
+                commit.as_str(),
+            );
         }
         if !lost.is_empty() {
             change = change.field("commits no server has", lost.join("\n"), Value::Null);
@@ -57,7 +93,11 @@ impl Git<'_> {
         host.carry_out(change, &steps)?;
         self.verify(host, true)?;
         self.archive(host, after.as_deref().unwrap_or("HEAD"), true)?;
-        let now = if host.is_live() { self.ask(host, &["rev-parse", "HEAD"])?.success_text().or(after) } else { after };
+        let now = if host.is_live() {
+            self.ask(host, &["rev-parse", "HEAD"])?.success_text().or(after)
+        } else {
+            after
+        };
         Ok(self.outcome(before, now).with("remote_url_changed", moved))
     }
 
@@ -69,7 +109,10 @@ impl Git<'_> {
     /// Builds a forced `git fetch` of these refspecs from the repository's URL.
     fn fetched(&self, what: &[&str]) -> Command {
         let depth = self.args.depth.map(|depth| format!("--depth={depth}"));
-        let words = ["fetch", "--force"].into_iter().chain(depth.as_deref()).chain([self.address.url.as_str()]);
+        let words = ["fetch", "--force"]
+            .into_iter()
+            .chain(depth.as_deref())
+            .chain([self.address.url.as_str()]);
         self.words(true, words.chain(what.iter().copied()))
     }
 
@@ -85,10 +128,14 @@ impl Git<'_> {
         here: &[(String, String)],
         others: &[&(String, String)],
     ) -> Result<Vec<String>, ModuleError> {
-        let replaced = here.iter().filter(|(name, _)| name.starts_with("refs/heads/") && others.iter().any(|(other, _)| other == name));
+        let replaced = here.iter().filter(|(name, _)| {
+            name.starts_with("refs/heads/") && others.iter().any(|(other, _)| other == name)
+        });
         let replaced: Vec<&str> = replaced.map(|(_, commit)| commit.as_str()).collect();
         let had = self.local_refs(host, &[&format!("refs/remotes/{}", self.args.remote)])?;
-        if replaced.is_empty() || replaced.iter().all(|commit| had.iter().any(|(_, known)| known == commit)) {
+        if replaced.is_empty()
+            || replaced.iter().all(|commit| had.iter().any(|(_, known)| known == commit))
+        {
             return Ok(Vec::new());
         }
         // Checking whether the remote contains them needs its commits, which a plan does not fetch.
@@ -96,15 +143,26 @@ impl Git<'_> {
             return Ok(Vec::new());
         }
         host.carry_out_quietly(&[self.fetched(&[&self.tracking_refspec()])])?;
-        let there: String = names.iter().chain(&had).map(|(_, commit)| format!("^{commit}\n")).collect();
+        let there: String =
+            names.iter().chain(&had).map(|(_, commit)| format!("^{commit}\n")).collect();
         let most = format!("--max-count={}", MAX_LISTED + 1);
-        let words = ["log", "--ignore-missing", "--stdin", "--format=%h %s", &most].into_iter().chain(replaced);
+        let words = ["log", "--ignore-missing", "--stdin", "--format=%h %s", &most]
+            .into_iter()
+            .chain(replaced);
         let command = Command { stdin: Some(there.into_bytes()), ..self.words(true, words) };
-        let said = host.query(&command)?.require(&format!("cannot tell which commits {} alone has", self.shown()))?;
+        let said = host
+            .query(&command)?
+            .require(&format!("cannot tell which commits {} alone has", self.shown()))?;
         let lost = super::unpushed::shortened(said.text().lines().map(str::to_string).collect());
         if !self.args.force && !lost.is_empty() {
-            let message = format!("{} has commits that no server has, and would lose them: {}", self.shown(), lost.join(", "));
-            return Err(Failure::new(message).hint("push them; `force: true` gives them up").into());
+            let message = format!(
+                "{} has commits that no server has, and would lose them: {}",
+                self.shown(),
+                lost.join(", ")
+            );
+            return Err(Failure::new(message)
+                .hint("push them; `force: true` gives them up")
+                .into());
         }
         Ok(lost)
     }

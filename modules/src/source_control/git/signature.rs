@@ -14,18 +14,27 @@ impl Git<'_> {
             return Ok(());
         }
         let version = args.version.as_str();
-        let is_tag = version != "HEAD" && self.ask(host, &["cat-file", "-t", &format!("refs/tags/{version}")])?.text().trim() == "tag";
+        let is_tag = version != "HEAD"
+            && self.ask(host, &["cat-file", "-t", &format!("refs/tags/{version}")])?.text().trim()
+                == "tag";
         let output = match is_tag {
             true => self.ask(host, &["verify-tag", "--raw", version])?,
             false => self.ask(host, &["verify-commit", "--raw", "HEAD"])?,
         };
         let said = output.errors();
         if !output.success() {
-            let failure = Failure::new(format!("Failed to verify GPG signature of commit/tag \"{version}\""));
-            return Err(failure.with("rc", output.code).with("stderr", said).with("stdout", output.text()).into());
+            let failure =
+                Failure::new(format!("Failed to verify GPG signature of commit/tag \"{version}\""));
+            return Err(failure
+                .with("rc", output.code)
+                .with("stderr", said)
+                .with("stdout", output.text())
+                .into());
         }
         if !args.gpg_allowlist.is_empty() && !signed_by(&said, &args.gpg_allowlist) {
-            return Err(ModuleError::failed("The gpg_allowlist does not include the public key of the signature of this version"));
+            return Err(ModuleError::failed(
+                "The gpg_allowlist does not include the public key of the signature of this version",
+            ));
         }
         Ok(())
     }
@@ -35,10 +44,17 @@ impl Git<'_> {
 /// FINGERPRINT … PRIMARY-FINGERPRINT`. Other lines are ignored, because they contain user names
 /// that anyone can choose.
 fn signed_by(said: &str, keys: &[String]) -> bool {
-    let mut fingerprints = said.lines().filter_map(|line| line.strip_prefix("[GNUPG:] VALIDSIG ")).flat_map(str::split_whitespace);
+    let mut fingerprints = said
+        .lines()
+        .filter_map(|line| line.strip_prefix("[GNUPG:] VALIDSIG "))
+        .flat_map(str::split_whitespace);
     fingerprints.any(|found| {
         let found = found.to_ascii_uppercase();
-        let is_named = |key: &String| key.len() >= 16 && found.len() >= 40 && found.ends_with(&key.replace(' ', "").to_ascii_uppercase());
+        let is_named = |key: &String| {
+            key.len() >= 16
+                && found.len() >= 40
+                && found.ends_with(&key.replace(' ', "").to_ascii_uppercase())
+        };
         keys.iter().any(is_named)
     })
 }
@@ -50,8 +66,12 @@ mod tests {
     #[test]
     fn keys_are_known_by_their_fingerprints() {
         let key = "A".repeat(40);
-        let said =
-            |name: &str| format!("[GNUPG:] GOODSIG {} {name}\n[GNUPG:] VALIDSIG {key} 2026-01-01 1 0 4 0 1 10 00 {key}\n", &key[..16]);
+        let said = |name: &str| {
+            format!(
+                "[GNUPG:] GOODSIG {} {name}\n[GNUPG:] VALIDSIG {key} 2026-01-01 1 0 4 0 1 10 00 {key}\n",
+                &key[..16]
+            )
+        };
         assert!(signed_by(&said("Ann"), &[key.to_lowercase()]));
         assert!(signed_by(&said("Ann"), &[key[24..].to_owned()]));
         assert!(!signed_by(&said(&"B".repeat(40)), &["B".repeat(40)]), "a name is no key");

@@ -10,7 +10,16 @@ use std::process::Command;
 
 fn git(dir: &Path, line: &str) {
     let done = Command::new("git")
-        .args(["-c", "user.name=n", "-c", "user.email=e@x", "-c", "init.defaultBranch=main", "-c", "commit.gpgsign=false"])
+        .args([
+            "-c",
+            "user.name=n",
+            "-c",
+            "user.email=e@x",
+            "-c",
+            "init.defaultBranch=main",
+            "-c",
+            "commit.gpgsign=false",
+        ])
         .args(line.split(' '))
         .current_dir(dir)
         .output()
@@ -24,18 +33,30 @@ fn submodules_beside_the_repository_get_no_login() {
     bench.write("here/.gitmodules", "[submodule \"part\"]\n\tpath = part\n\turl = ../part\n");
     let here = bench.path("here");
     let id = "1".repeat(40);
-    for line in
-        ["init -q", &format!("update-index --add --cacheinfo 160000,{id},part"), "remote add origin https://me:s3cret@host/team/app"]
-    {
+    for line in [
+        "init -q",
+        &format!("update-index --add --cacheinfo 160000,{id},part"),
+        "remote add origin https://me:s3cret@host/team/app",
+    ] {
         git(&here, line);
     }
     let args = json!({"repo": "https://me:s3cret@host/team/app", "dest": here});
-    let args = Args::parse("git", Value::from_json(&args).as_map().expect("a dictionary")).expect("arguments");
+    let args = Args::parse("git", Value::from_json(&args).as_map().expect("a dictionary"))
+        .expect("arguments");
     let checkout = Git { address: Address::of(&args.repo), dest: here.clone(), args: &args };
     for step in checkout.addressed() {
         assert!(!step.line().contains("s3cret"), "{}", step.line());
-        let done = Command::new(&step.argv[0]).args(&step.argv[1..]).current_dir(&here).output().expect("git runs");
-        assert!(done.status.success(), "{}: {}", step.line(), String::from_utf8_lossy(&done.stderr));
+        let done = Command::new(&step.argv[0])
+            .args(&step.argv[1..])
+            .current_dir(&here)
+            .output()
+            .expect("git runs");
+        assert!(
+            done.status.success(),
+            "{}: {}",
+            step.line(),
+            String::from_utf8_lossy(&done.stderr)
+        );
     }
     let config = bench.read("here/.git/config").expect("there");
     assert!(config.contains("url = https://host/team/part"), "{config}");
@@ -51,9 +72,14 @@ fn an_unsigned_version_is_refused_each_time() {
     }
     let args = json!({"repo": "/scratch/origin", "dest": "/scratch/here", "verify_commit": true, "umask": "077"});
     for _ in 0..2 {
-        assert_eq!(bench.failure(&MODULE, args.clone()), "Failed to verify GPG signature of commit/tag \"HEAD\"");
+        assert_eq!(
+            bench.failure(&MODULE, args.clone()),
+            "Failed to verify GPG signature of commit/tag \"HEAD\""
+        );
     }
-    let mode = std::os::unix::fs::PermissionsExt::mode(&std::fs::metadata(bench.path("here/f")).unwrap().permissions());
+    let mode = std::os::unix::fs::PermissionsExt::mode(
+        &std::fs::metadata(bench.path("here/f")).unwrap().permissions(),
+    );
     assert_eq!(mode & 0o777, 0o600);
 }
 
@@ -62,7 +88,8 @@ fn an_unsigned_version_is_refused_each_time() {
 fn next_version(bench: &Bench) -> std::path::PathBuf {
     bench.write("origin/f", "1");
     let origin = bench.path("origin");
-    for line in ["init -q", "add f", "commit -q -m one", "tag -a v1 -m note", "checkout -q -b next"] {
+    for line in ["init -q", "add f", "commit -q -m one", "tag -a v1 -m note", "checkout -q -b next"]
+    {
         git(&origin, line);
     }
     bench.write("origin/settings.ini", "sample");
@@ -78,18 +105,27 @@ fn files_that_git_does_not_know_are_never_overwritten() {
     for (ignored, file) in [("", "settings.ini"), ("settings.ini", "settings.ini"), ("", "conf")] {
         let mut bench = Bench::new();
         next_version(&bench);
-        bench.apply(&MODULE, json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "main"}));
+        bench.apply(
+            &MODULE,
+            json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "main"}),
+        );
         bench.write("site/.git/info/exclude", ignored);
         bench.write(&format!("site/{file}"), "the password");
         let args = json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "next"});
         let planned = bench.run(false, &MODULE, args.clone()).result;
         let message = bench.failure(&MODULE, args.clone());
-        assert!(planned.is_err() && message.contains("would be overwritten") && message.ends_with(file), "{message}");
+        assert!(
+            planned.is_err() && message.contains("would be overwritten") && message.ends_with(file),
+            "{message}"
+        );
         assert_eq!(bench.read(&format!("site/{file}")).as_deref(), Some("the password"));
         let mut forced = args;
         forced["force"] = true.into();
         let (_, changes) = bench.law(&MODULE, forced);
-        assert!(changes[0].fields.iter().any(|field| field.before.to_string() == file), "{changes:?}");
+        assert!(
+            changes[0].fields.iter().any(|field| field.before.to_string() == file),
+            "{changes:?}"
+        );
         assert_eq!(bench.read("site/settings.ini").as_deref(), Some("sample"));
     }
 }
@@ -98,11 +134,20 @@ fn files_that_git_does_not_know_are_never_overwritten() {
 fn files_that_hold_the_same_or_are_in_no_way_stay() {
     let mut bench = Bench::new();
     next_version(&bench);
-    bench.apply(&MODULE, json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "main"}));
+    bench.apply(
+        &MODULE,
+        json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "main"}),
+    );
     bench.write("site/settings.ini", "sample");
     bench.write("site/conf/own", "mine");
-    bench.law(&MODULE, json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "next"}));
-    assert_eq!((bench.read("site/conf/own").as_deref(), bench.read("site/conf/a").as_deref()), (Some("mine"), Some("a")));
+    bench.law(
+        &MODULE,
+        json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "next"}),
+    );
+    assert_eq!(
+        (bench.read("site/conf/own").as_deref(), bench.read("site/conf/a").as_deref()),
+        (Some("mine"), Some("a"))
+    );
 }
 
 #[test]
@@ -114,7 +159,10 @@ fn commits_that_no_server_has_are_kept() {
     bench.write("site/f", "mended here");
     git(&bench.path("site"), "commit -q -a -m mended");
     let message = bench.failure(&MODULE, args.clone());
-    assert!(message.contains("commits that no server has") && message.ends_with("mended"), "{message}");
+    assert!(
+        message.contains("commits that no server has") && message.ends_with("mended"),
+        "{message}"
+    );
     // Commits on a separate branch are safe, and commits that the remote once had do not count as
     // unpushed.
     git(&bench.path("site"), "checkout -q -b mine");
@@ -129,16 +177,35 @@ fn commits_that_no_server_has_are_kept() {
 fn versions_are_compared_as_commits() {
     let mut bench = Bench::new();
     let origin = next_version(&bench);
-    let said = Command::new("git").args(["rev-parse", "v1^{commit}"]).current_dir(&origin).output().expect("git runs");
+    let said = Command::new("git")
+        .args(["rev-parse", "v1^{commit}"])
+        .current_dir(&origin)
+        .output()
+        .expect("git runs");
     let commit = String::from_utf8(said.stdout).expect("text").trim().to_string();
-    for version in [commit.as_str(), &commit[..8], &commit[..4], "v1", "refs/tags/v1", "tags/v1", "origin/main", "refs/heads/main"] {
+    for version in [
+        commit.as_str(),
+        &commit[..8],
+        &commit[..4],
+        "v1",
+        "refs/tags/v1",
+        "tags/v1",
+        "origin/main",
+        "refs/heads/main",
+    ] {
         let (outcome, _) =
             bench.law(&MODULE, json!({"repo": "/scratch/origin", "dest": format!("/scratch/{}", version.len()), "version": version}));
         assert_eq!(returned(&outcome, "after"), commit, "{version}");
     }
     // The same holds when switching from another version.
-    bench.apply(&MODULE, json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "next"}));
-    let (outcome, _) = bench.law(&MODULE, json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": commit[..7]}));
+    bench.apply(
+        &MODULE,
+        json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "next"}),
+    );
+    let (outcome, _) = bench.law(
+        &MODULE,
+        json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": commit[..7]}),
+    );
     assert_eq!(returned(&outcome, "after"), commit);
 }
 
@@ -152,8 +219,14 @@ fn a_repository_of_another_user_is_told_as_that() {
     bench.apply(&MODULE, json!({"repo": "/scratch/origin", "dest": "/scratch/site"}));
     std::os::unix::fs::chown(bench.path("site"), Some(4711), None).expect("given");
     bench.environment = vec![("HOME".into(), origin.display().to_string())];
-    let message = bench.failure(&MODULE, json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "next"}));
-    assert!(message.starts_with("git refuses to work in") && message.contains("another user"), "{message}");
+    let message = bench.failure(
+        &MODULE,
+        json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "next"}),
+    );
+    assert!(
+        message.starts_with("git refuses to work in") && message.contains("another user"),
+        "{message}"
+    );
 }
 
 #[test]
@@ -168,7 +241,10 @@ fn clones_updates_and_keeps_local_changes() {
     git(&origin, "commit -q -a -m two");
     let args = |version: &str| json!({"repo": "/scratch/origin", "dest": "/scratch/here", "version": version});
     let (outcome, changes) = bench.law(&MODULE, args("v1"));
-    assert_eq!((bench.read("here/f").as_deref(), returned(&outcome, "before"), changes.len()), (Some("1"), "None".into(), 1));
+    assert_eq!(
+        (bench.read("here/f").as_deref(), returned(&outcome, "before"), changes.len()),
+        (Some("1"), "None".into(), 1)
+    );
     let (outcome, _) = bench.law(&MODULE, args("HEAD"));
     assert_eq!(bench.read("here/f").as_deref(), Some("2"));
     assert_ne!(returned(&outcome, "before"), returned(&outcome, "after"));
@@ -178,7 +254,9 @@ fn clones_updates_and_keeps_local_changes() {
     forced["force"] = true.into();
     bench.law(&MODULE, forced);
     assert_eq!(bench.read("here/f").as_deref(), Some("1"));
-    assert!(bench.failure(&MODULE, args("no-such")).contains("has no branch, tag or commit `no-such`"));
+    assert!(
+        bench.failure(&MODULE, args("no-such")).contains("has no branch, tag or commit `no-such`")
+    );
 }
 
 #[test]
@@ -187,8 +265,17 @@ fn repositories_without_a_working_tree_follow_all_branches() {
     let origin = next_version(&bench);
     let args = |force: bool| json!({"repo": "/scratch/origin", "dest": "/scratch/site.git", "bare": true, "force": force});
     let names = |bench: &Bench, folder: &str| {
-        let words = ["for-each-ref", "--format=%(objectname) %(refname)", "refs/heads", "refs/tags"];
-        String::from_utf8(Command::new("git").args(words).current_dir(bench.path(folder)).output().expect("git runs").stdout).expect("text")
+        let words =
+            ["for-each-ref", "--format=%(objectname) %(refname)", "refs/heads", "refs/tags"];
+        String::from_utf8(
+            Command::new("git")
+                .args(words)
+                .current_dir(bench.path(folder))
+                .output()
+                .expect("git runs")
+                .stdout,
+        )
+        .expect("text")
     };
     bench.law(&MODULE, args(false));
     for (branch, text) in [("next", "3"), ("main", "4")] {
@@ -197,7 +284,11 @@ fn repositories_without_a_working_tree_follow_all_branches() {
         git(&origin, "commit -q -a -m more");
         let (outcome, changes) = bench.law(&MODULE, args(false));
         assert_eq!((changes.len(), changes[0].fields[0].name.as_str()), (1, branch));
-        assert_eq!(returned(&outcome, "before") == returned(&outcome, "after"), branch == "next", "it shows the main branch first");
+        assert_eq!(
+            returned(&outcome, "before") == returned(&outcome, "after"),
+            branch == "next",
+            "it shows the main branch first"
+        );
         assert_eq!(names(&bench, "site.git"), names(&bench, "origin"));
     }
     // The remote rewrites its history; the dropped commit does not count as unpushed.
@@ -216,6 +307,9 @@ fn repositories_without_a_working_tree_follow_all_branches() {
     }
     assert_eq!(names(&bench, "site.git"), pushed);
     let (_, changes) = bench.law(&MODULE, args(true));
-    assert!(changes[0].fields.iter().any(|field| field.name == "commits no server has"), "{changes:?}");
+    assert!(
+        changes[0].fields.iter().any(|field| field.name == "commits no server has"),
+        "{changes:?}"
+    );
     assert_eq!(names(&bench, "site.git"), names(&bench, "origin"));
 }

@@ -35,7 +35,11 @@ fn differences(raw: &[u8]) -> Vec<Difference> {
         let words: Vec<&str> = told.trim_start_matches(':').split(' ').collect();
         let [old, new, was, is, _] = words[..] else { continue };
         let path = PathBuf::from(OsString::from_vec(path.to_vec()));
-        found.push(Difference { before: (old.into(), was.into()), after: (new.into(), is.into()), path });
+        found.push(Difference {
+            before: (old.into(), was.into()),
+            after: (new.into(), is.into()),
+            path,
+        });
     }
     found
 }
@@ -69,7 +73,9 @@ impl Git<'_> {
         words.extend(except.as_deref());
         words.extend(["--branches", "--remotes", "--tags"]);
         let command = Command { stdin: Some(there.into_bytes()), ..self.words(true, words) };
-        let said = host.query(&command)?.require(&format!("cannot tell which commits {} alone has", self.shown()))?;
+        let said = host
+            .query(&command)?
+            .require(&format!("cannot tell which commits {} alone has", self.shown()))?;
         Ok(shortened(said.text().lines().map(str::to_string).collect()))
     }
 
@@ -81,23 +87,35 @@ impl Git<'_> {
         before: &str,
         after: &str,
     ) -> Result<Vec<String>, ModuleError> {
-        let flags = self.ask(host, &["ls-files", "-v", "-z"])?.require("cannot list the files of the checkout")?.stdout;
+        let flags = self
+            .ask(host, &["ls-files", "-v", "-z"])?
+            .require("cannot list the files of the checkout")?
+            .stdout;
         // `H` marks a normal file; `S` and `h` mark files whose changes git ignores.
         let overlooked: HashSet<PathBuf> = flags
             .split(|byte| *byte == 0)
             .filter_map(|line| line.strip_prefix(b"S ").or_else(|| line.strip_prefix(b"h ")))
             .map(path)
             .collect();
-        let others = self.ask(host, &["ls-files", "--others", "--directory", "-z"])?.require("cannot list the files of the checkout")?;
+        let others = self
+            .ask(host, &["ls-files", "--others", "--directory", "-z"])?
+            .require("cannot list the files of the checkout")?;
         if others.stdout.is_empty() && overlooked.is_empty() {
             return Ok(Vec::new());
         }
         let differences = self.differences(host, names, before, after)?;
-        let goes: HashSet<&Path> = differences.iter().filter(|one| one.before.0 != ABSENT_MODE).map(|one| one.path.as_path()).collect();
+        let goes: HashSet<&Path> = differences
+            .iter()
+            .filter(|one| one.before.0 != ABSENT_MODE)
+            .map(|one| one.path.as_path())
+            .collect();
         let (mut lost, mut folders) = (Vec::new(), HashSet::new());
         for one in &differences {
             let is_known = one.before.0 != ABSENT_MODE;
-            if is_known && overlooked.contains(&one.path) && self.has_content(host, &one.path, &one.before.1)? == Some(false) {
+            if is_known
+                && overlooked.contains(&one.path)
+                && self.has_content(host, &one.path, &one.before.1)? == Some(false)
+            {
                 lost.push(one.path.clone());
             }
             if one.after.0 == ABSENT_MODE || one.after.0 == SUBMODULE_MODE {
@@ -117,10 +135,18 @@ impl Git<'_> {
         Ok(shortened(lost.iter().map(|path| shown_path(path)).collect()))
     }
 
-    /// Returns an untracked path that blocks the next version's file `path`: a non-directory among its parents, or a file inside a
-    /// directory at `path`. `goes` holds the tracked paths that change; `folders` caches parents already checked.
-    fn find_blocking_path(&self, host: &mut Host, path: &Path, folders: &mut HashSet<PathBuf>, goes: &HashSet<&Path>) -> Option<PathBuf> {
-        let above: Vec<&Path> = path.ancestors().skip(1).filter(|above| !above.as_os_str().is_empty()).collect();
+    /// Returns an untracked path that blocks the next version's file `path`: a non-directory among
+    /// its parents, or a file inside a directory at `path`. `goes` holds the tracked paths that
+    /// change; `folders` caches parents already checked.
+    fn find_blocking_path(
+        &self,
+        host: &mut Host,
+        path: &Path,
+        folders: &mut HashSet<PathBuf>,
+        goes: &HashSet<&Path>,
+    ) -> Option<PathBuf> {
+        let above: Vec<&Path> =
+            path.ancestors().skip(1).filter(|above| !above.as_os_str().is_empty()).collect();
         for above in above.into_iter().rev() {
             if folders.contains(above) {
                 continue;
@@ -131,16 +157,34 @@ impl Git<'_> {
             }
         }
         let there = host.files().stat(&self.dest.join(path)).ok().flatten()?;
-        if there.kind == FileKind::Directory { self.first_untracked_in(host, path, goes) } else { None }
+        if there.kind == FileKind::Directory {
+            self.first_untracked_in(host, path, goes)
+        } else {
+            None
+        }
     }
 
-    /// Returns the first file under `folder`, recursively, that is not among the tracked paths `goes`.
-    fn first_untracked_in(&self, host: &mut Host, folder: &Path, goes: &HashSet<&Path>) -> Option<PathBuf> {
+    /// Returns the first file under `folder`, recursively, that is not among the tracked paths
+    /// `goes`.
+    fn first_untracked_in(
+        &self,
+        host: &mut Host,
+        folder: &Path,
+        goes: &HashSet<&Path>,
+    ) -> Option<PathBuf> {
         for name in host.files().names(&self.dest.join(folder)).ok().flatten()? {
             let path = folder.join(name);
-            let is_folder = host.files().stat(&self.dest.join(&path)).ok().flatten().is_some_and(|stat| stat.kind == FileKind::Directory);
-            let found =
-                if is_folder { self.first_untracked_in(host, &path, goes) } else { (!goes.contains(path.as_path())).then_some(path) };
+            let is_folder = host
+                .files()
+                .stat(&self.dest.join(&path))
+                .ok()
+                .flatten()
+                .is_some_and(|stat| stat.kind == FileKind::Directory);
+            let found = if is_folder {
+                self.first_untracked_in(host, &path, goes)
+            } else {
+                (!goes.contains(path.as_path())).then_some(path)
+            };
             if found.is_some() {
                 return found;
             }
@@ -150,12 +194,18 @@ impl Git<'_> {
 
     /// Returns whether a file in the checkout has the content with this hash, or `None` if the file
     /// does not exist.
-    fn has_content(&self, host: &mut Host, path: &Path, hash: &str) -> Result<Option<bool>, ModuleError> {
+    fn has_content(
+        &self,
+        host: &mut Host,
+        path: &Path,
+        hash: &str,
+    ) -> Result<Option<bool>, ModuleError> {
         match host.files().stat(&self.dest.join(path)).ok().flatten().map(|stat| stat.kind) {
             None => Ok(None),
             Some(FileKind::File) => {
                 let Some(name) = path.to_str() else { return Ok(Some(false)) };
-                let said = self.ask(host, &["hash-object", &format!("--path={name}"), "--", name])?;
+                let said =
+                    self.ask(host, &["hash-object", &format!("--path={name}"), "--", name])?;
                 Ok(Some(said.success_text().as_deref() == Some(hash)))
             }
             Some(_) => Ok(Some(false)),
@@ -164,13 +214,21 @@ impl Git<'_> {
 
     /// Returns the differences between two versions. If the checkout lacks `after`, it is fetched
     /// without blobs into a temporary repository.
-    fn differences(&self, host: &mut Host, names: &[(String, String)], before: &str, after: &str) -> Result<Vec<Difference>, ModuleError> {
-        let doing = format!("cannot tell which files of {} the version {after} has as well", self.shown());
+    fn differences(
+        &self,
+        host: &mut Host,
+        names: &[(String, String)],
+        before: &str,
+        after: &str,
+    ) -> Result<Vec<Difference>, ModuleError> {
+        let doing =
+            format!("cannot tell which files of {} the version {after} has as well", self.shown());
         let compared = ["diff-tree", "-r", "--raw", "--no-renames", "-z", before, after];
         if self.ask(host, &["cat-file", "-e", &format!("{after}^{{commit}}")])?.success() {
             return Ok(differences(&self.ask(host, &compared)?.require(&doing)?.stdout));
         }
-        let objects = self.ask(host, &["rev-parse", "--git-path", "objects"])?.require(&doing)?.text();
+        let objects =
+            self.ask(host, &["rev-parse", "--git-path", "objects"])?.require(&doing)?.text();
         let objects = self.dest.join(objects.trim()).display().to_string();
         let folder = PrivateFolder::new()?;
         let aside = |words: &[&str]| {
@@ -182,10 +240,19 @@ impl Git<'_> {
         let url = self.address.url.as_str();
         let name = names.iter().find(|(name, commit)| commit == after && name.starts_with("refs/"));
         let name = name.map_or(after, |(name, _)| name.trim_end_matches("^{}"));
-        let one = host.query(&aside(&["fetch", "--quiet", "--depth=1", "--filter=blob:none", "--no-tags", url, name]))?;
+        let one = host.query(&aside(&[
+            "fetch",
+            "--quiet",
+            "--depth=1",
+            "--filter=blob:none",
+            "--no-tags",
+            url,
+            name,
+        ]))?;
         if !one.success() {
             // A server may refuse to send single commits, and cannot resolve abbreviated hashes.
-            host.query(&aside(&["fetch", "--quiet", "--force", url, "+refs/*:refs/*"]))?.require(&doing)?;
+            host.query(&aside(&["fetch", "--quiet", "--force", url, "+refs/*:refs/*"]))?
+                .require(&doing)?;
         }
         Ok(differences(&host.query(&aside(&compared))?.require(&doing)?.stdout))
     }
@@ -221,7 +288,13 @@ mod tests {
         ]
         .join(&0);
         let found = differences(&raw);
-        assert_eq!((found.len(), found[0].path.as_os_str().as_bytes(), found[0].after.1 == one), (2, b"caf\xe9 x".as_slice(), true));
-        assert_eq!((found[1].after.0.as_str(), found[1].before.0.as_str()), (ABSENT_MODE, "100644"));
+        assert_eq!(
+            (found.len(), found[0].path.as_os_str().as_bytes(), found[0].after.1 == one),
+            (2, b"caf\xe9 x".as_slice(), true)
+        );
+        assert_eq!(
+            (found[1].after.0.as_str(), found[1].before.0.as_str()),
+            (ABSENT_MODE, "100644")
+        );
     }
 }

@@ -5,77 +5,125 @@ use host::Host;
 use protocol::outcome::{Failure, ModuleError};
 
 impl Git<'_> {
-    /// Runs `git ls-remote` and returns the remote's refs as (ref name, object hash). It runs in the checkout if `inside` is true.
-    pub(super) fn remote(&self, host: &mut Host, inside: bool) -> Result<Vec<(String, String)>, ModuleError> {
-        let output = host.query(&self.words(inside, ["ls-remote", "--", self.address.url.as_str()]))?;
-        let output = match self.answered(output)?.require(&format!("cannot ask the repository {}", self.address.url)) {
+    /// Runs `git ls-remote` and returns the remote's refs as (ref name, object hash). It runs in
+    /// the checkout if `inside` is true.
+    pub(super) fn remote(
+        &self,
+        host: &mut Host,
+        inside: bool,
+    ) -> Result<Vec<(String, String)>, ModuleError> {
+        let output =
+            host.query(&self.words(inside, ["ls-remote", "--", self.address.url.as_str()]))?;
+        let output = match self
+            .answered(output)?
+            .require(&format!("cannot ask the repository {}", self.address.url))
+        {
             // An earlier task may still provide the key, the host name or the repository itself.
             Err(ModuleError::Failed(failure)) => return Err(host.premature(*failure)),
             other => other?,
         };
-        let pair = |line: &str| line.split_once('\t').map(|(commit, name)| (name.to_string(), commit.to_string()));
+        let pair = |line: &str| {
+            line.split_once('\t').map(|(commit, name)| (name.to_string(), commit.to_string()))
+        };
         Ok(output.text().lines().filter_map(pair).collect())
     }
 
-    /// Resolves `version` against the remote's refs `names`. Returns the commit, and whether the version is a branch or HEAD; a hash is
-    /// returned as given.
+    /// Resolves `version` against the remote's refs `names`. Returns the commit, and whether the
+    /// version is a branch or HEAD; a hash is returned as given.
     pub(super) fn wanted(&self, names: &[(String, String)]) -> Result<(String, bool), ModuleError> {
         let version = self.args.version.as_str();
-        let of = |name: String| names.iter().find(|(known, _)| *known == name).map(|(_, commit)| commit.clone());
+        let of = |name: String| {
+            names.iter().find(|(known, _)| *known == name).map(|(_, commit)| commit.clone())
+        };
         if version == "HEAD" {
-            return of("HEAD".into()).map(|commit| (commit, true)).ok_or_else(|| self.unknown_version());
+            return of("HEAD".into())
+                .map(|commit| (commit, true))
+                .ok_or_else(|| self.unknown_version());
         }
         if let Some(commit) = of(format!("refs/heads/{version}")) {
             return Ok((commit, true));
         }
         // A local name from `refspec` has a different name on the remote.
-        let fetched = self.args.refspec.iter().filter_map(|spec| spec.split_once(':')).find(|(_, here)| *here == version);
+        let fetched = self
+            .args
+            .refspec
+            .iter()
+            .filter_map(|spec| spec.split_once(':'))
+            .find(|(_, here)| *here == version);
         if let Some((there, _)) = fetched {
             let there = there.trim_start_matches('+');
-            let commit = of(there.to_string()).or_else(|| of(format!("refs/heads/{there}"))).or_else(|| of(format!("refs/tags/{there}")));
+            let commit = of(there.to_string())
+                .or_else(|| of(format!("refs/heads/{there}")))
+                .or_else(|| of(format!("refs/tags/{there}")));
             return commit.map(|commit| (commit, false)).ok_or_else(|| self.unknown_version());
         }
         // An annotated tag's commit is listed under `NAME^{}`.
         let commit = |name: String| of(format!("{name}^{{}}")).or_else(|| of(name));
-        let tracked = version.strip_prefix(&format!("{}/", self.args.remote)).map(|branch| format!("refs/heads/{branch}"));
-        let written = [format!("refs/tags/{version}"), version.to_string(), format!("refs/{version}")].into_iter().chain(tracked);
+        let tracked = version
+            .strip_prefix(&format!("{}/", self.args.remote))
+            .map(|branch| format!("refs/heads/{branch}"));
+        let written =
+            [format!("refs/tags/{version}"), version.to_string(), format!("refs/{version}")]
+                .into_iter()
+                .chain(tracked);
         let tag = written.into_iter().find_map(commit);
         // Git accepts abbreviated hashes of at least four digits.
         let is_commit = version.len() >= 4 && version.chars().all(|c| c.is_ascii_hexdigit());
-        tag.or_else(|| is_commit.then(|| version.to_string())).map(|commit| (commit, false)).ok_or_else(|| self.unknown_version())
+        tag.or_else(|| is_commit.then(|| version.to_string()))
+            .map(|commit| (commit, false))
+            .ok_or_else(|| self.unknown_version())
     }
 
-    /// Resolves `version` like `wanted`, then falls back on the checkout for abbreviated hashes and local-only names.
-    pub(super) fn wanted_here(&self, host: &mut Host, names: &[(String, String)]) -> Result<(String, bool), ModuleError> {
+    /// Resolves `version` like `wanted`, then falls back on the checkout for abbreviated hashes and
+    /// local-only names.
+    pub(super) fn wanted_here(
+        &self,
+        host: &mut Host,
+        names: &[(String, String)],
+    ) -> Result<(String, bool), ModuleError> {
         let wanted = self.wanted(names);
         let version = self.args.version.as_str();
-        let is_told = wanted.as_ref().is_ok_and(|(commit, _)| names.iter().any(|(_, known)| known == commit));
+        let is_told =
+            wanted.as_ref().is_ok_and(|(commit, _)| names.iter().any(|(_, known)| known == commit));
         if is_told || version.starts_with('-') {
             return wanted;
         }
-        let known = self.ask(host, &["rev-parse", "--verify", "--quiet", &format!("{version}^{{commit}}")])?.success_text();
+        let known = self
+            .ask(host, &["rev-parse", "--verify", "--quiet", &format!("{version}^{{commit}}")])?
+            .success_text();
         known.map_or(wanted, |commit| Ok((commit, false)))
     }
 
     fn unknown_version(&self) -> ModuleError {
         let version = &self.args.version;
-        Failure::new(format!("the repository {} has no branch, tag or commit `{version}`", self.address.url))
-            .with("msg", format!("Could not determine remote revision for {version}"))
-            .into()
+        Failure::new(format!(
+            "the repository {} has no branch, tag or commit `{version}`",
+            self.address.url
+        ))
+        .with("msg", format!("Could not determine remote revision for {version}"))
+        .into()
     }
 
     /// Infers the remote's default branch from the branches at the same commit as HEAD.
     fn default_branch(names: &[(String, String)]) -> Option<String> {
         let head = &names.iter().find(|(name, _)| name == "HEAD")?.1;
-        let heads = names.iter().filter(|(_, commit)| commit == head).filter_map(|(name, _)| name.strip_prefix("refs/heads/"));
+        let heads = names
+            .iter()
+            .filter(|(_, commit)| commit == head)
+            .filter_map(|(name, _)| name.strip_prefix("refs/heads/"));
         let heads: Vec<&str> = heads.collect();
-        let usual = ["main", "master", "trunk", "devel"].into_iter().find(|name| heads.contains(name));
+        let usual =
+            ["main", "master", "trunk", "devel"].into_iter().find(|name| heads.contains(name));
         usual.or(heads.first().copied()).map(str::to_string)
     }
 
-    /// Returns `version` as a branch name, or for `HEAD` the remote's default branch if one is found. It does not check that `version` is a
-    /// branch.
+    /// Returns `version` as a branch name, or for `HEAD` the remote's default branch if one is
+    /// found. It does not check that `version` is a branch.
     pub(super) fn branch(&self, names: &[(String, String)]) -> Option<String> {
-        if self.args.version == "HEAD" { Self::default_branch(names) } else { Some(self.args.version.clone()) }
+        if self.args.version == "HEAD" {
+            Self::default_branch(names)
+        } else {
+            Some(self.args.version.clone())
+        }
     }
 }

@@ -17,15 +17,30 @@ pub(super) fn is_generated(uuid: &str) -> bool {
 /// Records the planned UUID of the file system on `device`. During a plan, the device itself still
 /// has the old one.
 pub(super) fn predict(device: &str, uuid: Option<&str>, host: &mut Host) {
-    let value = uuid.filter(|uuid| !is_generated(uuid)).map_or_else(|| Value::unknown(format!("the UUID of {device}")), normalized);
+    let value = uuid
+        .filter(|uuid| !is_generated(uuid))
+        .map_or_else(|| Value::unknown(format!("the UUID of {device}")), normalized);
     host.foresee(KIND, &format!("{device} {FIELD}"), value);
 }
 
 /// Sets the UUID of the file system of type `kind` on `device` to `wanted`.
-pub(super) fn converge(device: &str, kind: &str, wanted: &str, host: &mut Host) -> Result<(), ModuleError> {
+pub(super) fn converge(
+    device: &str,
+    kind: &str,
+    wanted: &str,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     let setting = Setting { kind: KIND, name: device, field: FIELD };
     let observe = |host: &mut Host| {
-        let output = host.query(&Command::new(["blkid", "--probe", "--output", "value", "--match-tag", "UUID", device]))?;
+        let output = host.query(&Command::new([
+            "blkid",
+            "--probe",
+            "--output",
+            "value",
+            "--match-tag",
+            "UUID",
+            device,
+        ]))?;
         Ok(normalized(output.require(&format!("cannot read the UUID of {device}"))?.text().trim()))
     };
     let current = host.setting(setting, observe)?;
@@ -59,7 +74,9 @@ fn command(device: &str, kind: &str, uuid: &str) -> Result<Command, ModuleError>
         "swap" if !is_generated(uuid) => Command::new(["swaplabel", "-U", uuid, device]),
         "LVM2_member" if is_generated(uuid) => Command::new(["pvchange", "--uuid", device]),
         _ => {
-            let failure = Failure::new(format!("cannot set the UUID of the existing {kind} file system on {device} to {uuid}"));
+            let failure = Failure::new(format!(
+                "cannot set the UUID of the existing {kind} file system on {device} to {uuid}"
+            ));
             return Err(failure.hint("remove `uuid` to keep the current one").into());
         }
     })

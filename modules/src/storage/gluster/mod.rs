@@ -12,16 +12,20 @@ pub(crate) fn gluster<'a>(words: impl IntoIterator<Item = &'a str>) -> Command {
     Command::new(["gluster", "--mode=script"].into_iter().chain(words))
 }
 
-/// Runs a read-only `gluster` command and returns its output. A missing program or unreachable daemon is an error, or unknown in a plan
-/// that may still start it.
+/// Runs a read-only `gluster` command and returns its output. A missing program or unreachable
+/// daemon is an error, or unknown in a plan that may still start it.
 pub(crate) fn asked(command: &Command, host: &mut Host) -> Result<Output, ModuleError> {
     let output = host.query(command).map_err(|halt| match halt {
-        ModuleError::Failed(failure) => host.premature(failure.hint("the package is glusterfs-server")),
+        ModuleError::Failed(failure) => {
+            host.premature(failure.hint("the package is glusterfs-server"))
+        }
         unknown => unknown,
     })?;
     let words = format!("{}{}", output.text(), output.errors());
     if words.contains("Connection failed") {
-        return Err(host.premature(Failure::new(format!("gluster: {}", words.trim())).hint("is glusterd started?")));
+        return Err(host.premature(
+            Failure::new(format!("gluster: {}", words.trim())).hint("is glusterd started?"),
+        ));
     }
     Ok(output)
 }
@@ -36,8 +40,12 @@ pub(crate) fn written(what: &str, host: &mut Host) -> Result<Vec<String>, Module
     }
     let mut found = Vec::new();
     for name in names {
-        let text = String::from_utf8_lossy(&host.files().read(&folder.join(name))?.unwrap_or_default()).into_owned();
-        found.extend(text.lines().filter_map(|line| Some(line.strip_prefix("hostname")?.split_once('=')?.1.to_string())));
+        let text =
+            String::from_utf8_lossy(&host.files().read(&folder.join(name))?.unwrap_or_default())
+                .into_owned();
+        found.extend(text.lines().filter_map(|line| {
+            Some(line.strip_prefix("hostname")?.split_once('=')?.1.to_string())
+        }));
     }
     Ok(found)
 }
@@ -56,5 +64,7 @@ pub(crate) fn told(words: &[&str], host: &mut Host) -> Result<(), ModuleError> {
 pub(crate) fn tagged<'a>(text: &'a str, name: &str) -> Vec<&'a str> {
     let (open, close) = (format!("<{name}>"), format!("</{name}>"));
     let parts = text.split(open.as_str()).skip(1);
-    parts.filter_map(|part| part.split_once(close.as_str()).map(|(inside, _)| inside.trim())).collect()
+    parts
+        .filter_map(|part| part.split_once(close.as_str()).map(|(inside, _)| inside.trim()))
+        .collect()
 }

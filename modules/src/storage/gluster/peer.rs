@@ -31,7 +31,10 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let peers: Vec<String> = match asked(&gluster(["--xml", "peer", "status"]), host) {
-        Ok(output) => tagged(&output.require("gluster peer status")?.text(), "hostname").into_iter().map(str::to_string).collect(),
+        Ok(output) => tagged(&output.require("gluster peer status")?.text(), "hostname")
+            .into_iter()
+            .map(str::to_string)
+            .collect(),
         Err(ModuleError::Unknown(_)) => written("peers", host)?,
         Err(failed) => return Err(failed),
     };
@@ -47,19 +50,29 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             continue;
         }
         let state = |on: bool| if on { Value::str("in the pool") } else { Value::Null };
-        let change = Change::new(if present { Action::Create } else { Action::Delete }, "gluster peer", node.as_str());
-        host.make_so(change.field("state", state(!present), state(present)), Value::Bool(present), |host| {
-            if !present {
-                let words = ["peer", "detach", node.as_str(), "force"];
-                return told(if args.force { &words } else { &words[..3] }, host);
-            }
-            told(&["peer", "probe", node], host).map_err(|halt| match halt {
-                ModuleError::Failed(failure) => {
-                    Failure::hint(*failure, "does glusterd run there, and do all hosts know each other's names?").into()
+        let change = Change::new(
+            if present { Action::Create } else { Action::Delete },
+            "gluster peer",
+            node.as_str(),
+        );
+        host.make_so(
+            change.field("state", state(!present), state(present)),
+            Value::Bool(present),
+            |host| {
+                if !present {
+                    let words = ["peer", "detach", node.as_str(), "force"];
+                    return told(if args.force { &words } else { &words[..3] }, host);
                 }
-                unknown => unknown,
-            })
-        })?;
+                told(&["peer", "probe", node], host).map_err(|halt| match halt {
+                    ModuleError::Failed(failure) => Failure::hint(
+                        *failure,
+                        "does glusterd run there, and do all hosts know each other's names?",
+                    )
+                    .into(),
+                    unknown => unknown,
+                })
+            },
+        )?;
     }
     Ok(Outcome::new())
 }
@@ -82,17 +95,24 @@ fn is_among(node: &str, hosts: &[String], host: &mut Host) -> Result<bool, Modul
         return Ok(false);
     }
     // Also read `/etc/hosts`: in a plan, it may have entries that the resolver cannot see yet.
-    let listed = String::from_utf8_lossy(&host.files().read(Path::new("/etc/hosts")).ok().flatten().unwrap_or_default()).into_owned();
+    let listed = String::from_utf8_lossy(
+        &host.files().read(Path::new("/etc/hosts")).ok().flatten().unwrap_or_default(),
+    )
+    .into_owned();
     let of_list = |names: &[String]| {
-        let lines = listed.lines().map(|line| line.split('#').next().unwrap_or_default().split_whitespace().collect::<Vec<_>>());
-        let named = lines.filter(|words| words.iter().skip(1).any(|word| names.iter().any(|name| name == word)));
+        let lines = listed.lines().map(|line| {
+            line.split('#').next().unwrap_or_default().split_whitespace().collect::<Vec<_>>()
+        });
+        let named = lines
+            .filter(|words| words.iter().skip(1).any(|word| names.iter().any(|name| name == word)));
         named.filter_map(|words| words.first().map(ToString::to_string)).collect::<Vec<_>>()
     };
     let mut addresses = |names: &[String]| -> Result<Vec<String>, ModuleError> {
         let mut words = vec!["getent".to_string(), "ahosts".to_string()];
         words.extend(names.iter().cloned());
         let output = host.query(&Command::new(words))?.text();
-        let resolved = output.lines().filter_map(|line| line.split_whitespace().next()).map(str::to_string);
+        let resolved =
+            output.lines().filter_map(|line| line.split_whitespace().next()).map(str::to_string);
         Ok(resolved.chain(of_list(names)).collect())
     };
     let own = addresses(&[node.to_string()])?;

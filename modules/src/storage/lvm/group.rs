@@ -60,7 +60,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         if Group::read(&vg, host)?.is_none() {
             return Ok(Value::Null);
         }
-        let mut devices: Vec<String> = members(host)?.into_iter().filter(|(_, group)| *group == vg).map(|(name, _)| name).collect();
+        let mut devices: Vec<String> = members(host)?
+            .into_iter()
+            .filter(|(_, group)| *group == vg)
+            .map(|(name, _)| name)
+            .collect();
         devices.sort();
         Ok(Value::from(devices))
     };
@@ -69,14 +73,22 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let group = if now == Value::Null { None } else { Group::read(&args.vg, host)? };
         let group_is_there = group.is_some();
         if !args.force && group.is_some_and(|group| group.volumes > 0) {
-            let message = format!("Refuse to remove non-empty volume group {} without force=true", args.vg);
+            let message =
+                format!("Refuse to remove non-empty volume group {} without force=true", args.vg);
             return Err(host.premature(Failure::new(message).hint("its volumes would be lost")));
         }
         if group_is_there {
-            for volume in report("lvs", "lv_name", Some(&args.vg), host)?.into_iter().filter_map(|row| row.into_iter().next()) {
+            for volume in report("lvs", "lv_name", Some(&args.vg), host)?
+                .into_iter()
+                .filter_map(|row| row.into_iter().next())
+            {
                 let name = format!("{}/{volume}", args.vg);
                 host.require_unmounted(&format!("/dev/{name}"))?;
-                host.record(Change::new(Action::Delete, "logical volume", name).field("state", "present", Value::Null));
+                host.record(Change::new(Action::Delete, "logical volume", name).field(
+                    "state",
+                    "present",
+                    Value::Null,
+                ));
             }
         }
         let act = |_: &Value| vec![Command::new(["vgremove", "--force", "--yes", &args.vg])];
@@ -92,18 +104,34 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             wanted.push(device(name, host)?);
         }
         let known = members(host)?;
-        if let Some((name, group)) = known.iter().find(|(name, group)| wanted.contains(name) && !group.is_empty() && *group != args.vg) {
-            return Err(ModuleError::failed(format!("Device {name} is already in {group} volume group.")));
+        if let Some((name, group)) = known
+            .iter()
+            .find(|(name, group)| wanted.contains(name) && !group.is_empty() && *group != args.vg)
+        {
+            return Err(ModuleError::failed(format!(
+                "Device {name} is already in {group} volume group."
+            )));
         }
-        let there: Vec<String> = now.as_list().unwrap_or_default().iter().map(Value::to_string).collect();
+        let there: Vec<String> =
+            now.as_list().unwrap_or_default().iter().map(Value::to_string).collect();
         if !args.remove_extra_pvs {
-            wanted.extend(there.iter().filter(|name| !wanted.contains(name)).cloned().collect::<Vec<_>>());
+            wanted.extend(
+                there.iter().filter(|name| !wanted.contains(name)).cloned().collect::<Vec<_>>(),
+            );
         }
         wanted.sort();
         let known: Vec<&String> = known.iter().map(|(name, _)| name).collect();
-        let told = args.vg_options.as_ref().is_some_and(|options| options.contains("--setautoactivation"));
-        let sleeps = now == Value::Null && args.state == State::Inactive && !told && supports_autoactivation(host)?;
-        let lost = claim(args, wanted.iter().filter(|name| !known.contains(name) && !there.contains(name)), host)?;
+        let told =
+            args.vg_options.as_ref().is_some_and(|options| options.contains("--setautoactivation"));
+        let sleeps = now == Value::Null
+            && args.state == State::Inactive
+            && !told
+            && supports_autoactivation(host)?;
+        let lost = claim(
+            args,
+            wanted.iter().filter(|name| !known.contains(name) && !there.contains(name)),
+            host,
+        )?;
         let act = |before: &Value| steps(args, before, &wanted, &there, &known, &lost, sleeps);
         host.converge_setting(setting, &Value::from(wanted.clone()), observe, act)?;
         if args.pvresize {
@@ -112,11 +140,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     for (asked, of, command) in [
         (args.reset_vg_uuid, "group", vec!["vgchange", "--uuid", &args.vg]),
-        (args.reset_pv_uuid, "devices", vec!["pvchange", "--uuid", "--select", &format!("vg_name={}", args.vg)]),
+        (
+            args.reset_pv_uuid,
+            "devices",
+            vec!["pvchange", "--uuid", "--select", &format!("vg_name={}", args.vg)],
+        ),
     ] {
         if asked {
-            let change =
-                Change::new(Action::Update, "volume group", args.vg.as_str()).field("identity", format!("that of its {of}"), "(new)");
+            let change = Change::new(Action::Update, "volume group", args.vg.as_str()).field(
+                "identity",
+                format!("that of its {of}"),
+                "(new)",
+            );
             host.carry_out(change, &[Command::new(command)])?;
         }
     }
@@ -132,7 +167,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Checks that the devices may become physical volumes. Returns those with existing signatures that
 /// `force` allows overwriting, which must be wiped first.
-fn claim<'a>(args: &Args, devices: impl Iterator<Item = &'a String>, host: &mut Host) -> Result<Vec<String>, ModuleError> {
+fn claim<'a>(
+    args: &Args,
+    devices: impl Iterator<Item = &'a String>,
+    host: &mut Host,
+) -> Result<Vec<String>, ModuleError> {
     let mut lost = Vec::new();
     for device in devices {
         if host.is_planned_physical(device) {
@@ -155,11 +194,15 @@ fn claim<'a>(args: &Args, devices: impl Iterator<Item = &'a String>, host: &mut 
 /// Lists all physical volumes as (device, volume group). The group is empty for an unassigned one.
 fn members(host: &mut Host) -> Result<Vec<(String, String)>, ModuleError> {
     let rows = physical("vg_name", host)?;
-    Ok(rows.into_iter().filter_map(|row| Some((row.first()?.clone(), row.get(1).cloned().unwrap_or_default()))).collect())
+    Ok(rows
+        .into_iter()
+        .filter_map(|row| Some((row.first()?.clone(), row.get(1).cloned().unwrap_or_default())))
+        .collect())
 }
 
-/// Returns the commands that create, extend or reduce the group from the devices `there` to `wanted`. `known` are physical volumes already,
-/// `lost` are wiped first, and `sleeps` turns off a new group's autoactivation.
+/// Returns the commands that create, extend or reduce the group from the devices `there` to
+/// `wanted`. `known` are physical volumes already, `lost` are wiped first, and `sleeps` turns off a
+/// new group's autoactivation.
 fn steps(
     args: &Args,
     before: &Value,
@@ -179,13 +222,26 @@ fn steps(
     let mut steps: Vec<Command> = lost.iter().map(|name| wipe(name)).collect();
     // If pvcreate still finds a signature, it prompts, and without an answer it leaves the device
     // unchanged.
-    let creation = |name| with(&["pvcreate"], options(args.pv_options.as_deref()).collect(), std::slice::from_ref(name));
+    let creation = |name| {
+        with(
+            &["pvcreate"],
+            options(args.pv_options.as_deref()).collect(),
+            std::slice::from_ref(name),
+        )
+    };
     steps.extend(raw.into_iter().map(creation));
     if *before == Value::Null {
         let size = args.pesize.to_lowercase();
         let size = if size.ends_with(|c: char| c.is_ascii_digit()) { size + "m" } else { size };
-        let asleep = sleeps.then_some(["--setautoactivation", "n"]).into_iter().flatten().map(str::to_string);
-        let options = options(args.vg_options.as_deref()).chain(asleep).chain(["-s".to_string(), size, args.vg.clone()]).collect();
+        let asleep = sleeps
+            .then_some(["--setautoactivation", "n"])
+            .into_iter()
+            .flatten()
+            .map(str::to_string);
+        let options = options(args.vg_options.as_deref())
+            .chain(asleep)
+            .chain(["-s".to_string(), size, args.vg.clone()])
+            .collect();
         steps.push(with(&["vgcreate"], options, &new));
         return steps;
     }
@@ -203,20 +259,27 @@ fn grow(device: &str, host: &mut Host) -> Result<(), ModuleError> {
     let setting = Setting { kind: "physical volume", name: device, field: "size" };
     let row = |host: &mut Host| -> Result<Vec<String>, ModuleError> {
         let rows = physical("pv_size,dev_size,pe_start,vg_extent_size", host)?;
-        Ok(rows.into_iter().find(|row| row.first().is_some_and(|name| name == device)).unwrap_or_default())
+        Ok(rows
+            .into_iter()
+            .find(|row| row.first().is_some_and(|name| name == device))
+            .unwrap_or_default())
     };
     let now = row(host)?;
     if now.is_empty() {
         // The plan has yet to create the physical volume, which will then fill the device.
         return Ok(());
     }
-    let (size, whole, start, extent) = (number(&now, 1), number(&now, 2), number(&now, 3), number(&now, 4).max(1));
+    let (size, whole, start, extent) =
+        (number(&now, 1), number(&now, 2), number(&now, 3), number(&now, 4).max(1));
     let usable = whole.saturating_sub(start) / extent * extent;
     if usable <= size {
         return Ok(());
     }
     let observe = |host: &mut Host| Ok(Value::from(number(&row(host)?, 1) as i64));
-    host.converge_setting(setting, &Value::from(usable as i64), observe, |_| vec![Command::new(["pvresize", device])]).map(|_| ())
+    host.converge_setting(setting, &Value::from(usable as i64), observe, |_| {
+        vec![Command::new(["pvresize", device])]
+    })
+    .map(|_| ())
 }
 
 /// Activates or deactivates all volumes of a group.
@@ -224,11 +287,15 @@ fn activate(vg: &str, active: bool, host: &mut Host) -> Result<(), ModuleError> 
     let setting = Setting { kind: "volume group", name: vg, field: "active" };
     let observe = |host: &mut Host| {
         let rows = report("lvs", "lv_name,lv_attr", Some(vg), host)?;
-        let is = |row: &Vec<String>| row.get(1).is_some_and(|attr| attr.chars().nth(4) == Some('a'));
+        let is =
+            |row: &Vec<String>| row.get(1).is_some_and(|attr| attr.chars().nth(4) == Some('a'));
         Ok(Value::Bool(if active { rows.iter().all(is) } else { rows.iter().any(is) }))
     };
     let word = if active { "y" } else { "n" };
-    host.converge_setting(setting, &active.into(), observe, |_| vec![Command::new(["vgchange", "--activate", word, vg])]).map(|_| ())
+    host.converge_setting(setting, &active.into(), observe, |_| {
+        vec![Command::new(["vgchange", "--activate", word, vg])]
+    })
+    .map(|_| ())
 }
 
 /// Returns true if the host's LVM supports `--setautoactivation`.
@@ -241,12 +308,17 @@ fn autoactivate(vg: &str, active: bool, host: &mut Host) -> Result<(), ModuleErr
     let setting = Setting { kind: "volume group", name: vg, field: "active at boot" };
     let observe = |host: &mut Host| {
         let rows = report("vgs", "vg_name,vg_autoactivation", None, host)?;
-        let is = |row: &Vec<String>| row.first().is_some_and(|name| name == vg) && row.get(1).is_some_and(|word| word == "enabled");
+        let is = |row: &Vec<String>| {
+            row.first().is_some_and(|name| name == vg)
+                && row.get(1).is_some_and(|word| word == "enabled")
+        };
         Ok(Value::Bool(rows.iter().any(is)))
     };
     let word = if active { "y" } else { "n" };
-    host.converge_setting(setting, &active.into(), observe, |_| vec![Command::new(["vgchange", "--setautoactivation", word, vg])])
-        .map(|_| ())
+    host.converge_setting(setting, &active.into(), observe, |_| {
+        vec![Command::new(["vgchange", "--setautoactivation", word, vg])]
+    })
+    .map(|_| ())
 }
 
 #[cfg(test)]
@@ -262,10 +334,21 @@ mod tests {
         let names = |text: &str| text.split_whitespace().map(str::to_string).collect::<Vec<_>>();
         let lines = |before: &Value, wanted: &str, there: &str, known: &str| {
             let known = names(known);
-            let steps = steps(&args, before, &names(wanted), &names(there), &known.iter().collect::<Vec<_>>(), &[], false);
+            let steps = steps(
+                &args,
+                before,
+                &names(wanted),
+                &names(there),
+                &known.iter().collect::<Vec<_>>(),
+                &[],
+                false,
+            );
             steps.iter().map(Command::line).collect::<Vec<_>>().join("; ")
         };
-        assert_eq!(lines(&Value::Null, "/dev/a /dev/b", "", "/dev/a"), "pvcreate -M2 /dev/b; vgcreate --shared -s 32m data /dev/a /dev/b");
+        assert_eq!(
+            lines(&Value::Null, "/dev/a /dev/b", "", "/dev/a"),
+            "pvcreate -M2 /dev/b; vgcreate --shared -s 32m data /dev/a /dev/b"
+        );
         let some = Value::list([]);
         assert_eq!(
             lines(&some, "/dev/a /dev/c", "/dev/a /dev/b", "/dev/a /dev/b"),

@@ -8,13 +8,19 @@ use host::{Command, Host};
 use protocol::outcome::{Failure, ModuleError};
 use std::path::Path;
 
-/// Runs `lvs`, `vgs` or `pvs` and returns its rows of `fields`, with sizes in bytes. `of` restricts it to one volume group; a missing group
-/// gives no rows.
-fn report(tool: &str, fields: &str, of: Option<&str>, host: &mut Host) -> Result<Vec<Vec<String>>, ModuleError> {
+/// Runs `lvs`, `vgs` or `pvs` and returns its rows of `fields`, with sizes in bytes. `of` restricts
+/// it to one volume group; a missing group gives no rows.
+fn report(
+    tool: &str,
+    fields: &str,
+    of: Option<&str>,
+    host: &mut Host,
+) -> Result<Vec<Vec<String>>, ModuleError> {
     if !host.has_program(tool) {
         return Err(host.missing_program(tool, "install the package `lvm2`"));
     }
-    let mut argv = vec![tool, "--noheadings", "--nosuffix", "--units", "b", "--separator", ";", "-o", fields];
+    let mut argv =
+        vec![tool, "--noheadings", "--nosuffix", "--units", "b", "--separator", ";", "-o", fields];
     argv.extend(of);
     let output = host.query(&Command::new(argv))?;
     // LVM exits with 5 and prints "not found" for a missing group.
@@ -47,12 +53,17 @@ impl Group {
     fn read(name: &str, host: &mut Host) -> Result<Option<Group>, ModuleError> {
         let rows = report("vgs", "vg_name,vg_size,vg_free,vg_extent_size,lv_count", None, host)?;
         let row = rows.iter().find(|row| row.first().is_some_and(|first| first == name));
-        Ok(row.map(|row| Group { size: number(row, 1), free: number(row, 2), extent: number(row, 3).max(1), volumes: number(row, 4) }))
+        Ok(row.map(|row| Group {
+            size: number(row, 1),
+            free: number(row, 2),
+            extent: number(row, 3).max(1),
+            volumes: number(row, 4),
+        }))
     }
 }
 
-/// Resolves a device path or symlink to its canonical name, for comparison. Fails if it does not exist; one that the plan will create is
-/// returned as given.
+/// Resolves a device path or symlink to its canonical name, for comparison. Fails if it does not
+/// exist; one that the plan will create is returned as given.
 pub(crate) fn device(name: &str, host: &mut Host) -> Result<String, ModuleError> {
     if host.is_planned_device(name) {
         return Ok(name.to_string());

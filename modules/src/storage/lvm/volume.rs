@@ -83,7 +83,8 @@ struct Volume {
 /// Reads a logical volume's size and state from `lvs`; `None` if it does not exist.
 fn volume(vg: &str, name: &str, host: &mut Host) -> Result<Option<Volume>, ModuleError> {
     let rows = report("lvs", "lv_name,lv_size,lv_attr,pool_lv", Some(vg), host)?;
-    let row = rows.iter().find(|row| row.first().is_some_and(|own| own.trim_matches(['[', ']']) == name));
+    let row =
+        rows.iter().find(|row| row.first().is_some_and(|own| own.trim_matches(['[', ']']) == name));
     Ok(row.map(|row| Volume {
         size: number(row, 1),
         active: match row.get(2).and_then(|attr| attr.chars().nth(4)) {
@@ -99,7 +100,12 @@ fn volume(vg: &str, name: &str, host: &mut Host) -> Result<Option<Volume>, Modul
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let size = args.size.as_deref().map(Size::parse).transpose().map_err(ModuleError::failed)?;
     let args = &Args {
-        pvs: args.pvs.as_ref().filter(|_| args.state == State::Present).map(|names| devices(names, host)).transpose()?,
+        pvs: args
+            .pvs
+            .as_ref()
+            .filter(|_| args.state == State::Present)
+            .map(|names| devices(names, host))
+            .transpose()?,
         ..args.clone()
     };
     let Some(name) = args.snapshot.as_ref().or(args.lv.as_ref()).or(args.thinpool.as_ref()) else {
@@ -131,18 +137,27 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             host.require_unmounted(&format!("/dev/{full}"))?;
         }
         let act = |_: &Value| vec![Command::new(["lvremove", "--force", "--yes", &full])];
-        host.converge_setting(setting, &Value::Null, |host| observed_size(&args.vg, name, None, host), act)?;
+        host.converge_setting(
+            setting,
+            &Value::Null,
+            |host| observed_size(&args.vg, name, None, host),
+            act,
+        )?;
         return Ok(Outcome::new());
     }
     let origin = match (&args.snapshot, &args.lv) {
-        (Some(_), Some(lv)) => Some(
-            volume(&args.vg, lv, host)?
-                .ok_or_else(|| Failure::new(format!("Snapshot origin LV {lv} does not exist in volume group {}.", args.vg)))?,
-        ),
+        (Some(_), Some(lv)) => Some(volume(&args.vg, lv, host)?.ok_or_else(|| {
+            Failure::new(format!(
+                "Snapshot origin LV {lv} does not exist in volume group {}.",
+                args.vg
+            ))
+        })?),
         _ => None,
     };
     let now = there.as_ref().map(|there| there.size);
-    let target = size.as_ref().map(|size| size.target(now, &group, origin.as_ref().map(|origin| origin.size)));
+    let target = size
+        .as_ref()
+        .map(|size| size.target(now, &group, origin.as_ref().map(|origin| origin.size)));
     let Some(there) = there else {
         if !present {
             create(args, name, size.as_ref(), target, &group, origin.as_ref(), host)?;
@@ -154,9 +169,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     if let Some(active) = there.active {
         let setting = Setting { field: "active", ..setting };
-        let observe = |host: &mut Host| Ok(volume(&args.vg, name, host)?.and_then(|there| there.active).unwrap_or(active).into());
+        let observe = |host: &mut Host| {
+            Ok(volume(&args.vg, name, host)?
+                .and_then(|there| there.active)
+                .unwrap_or(active)
+                .into())
+        };
         let flag = if args.active { "-ay" } else { "-an" };
-        host.converge_setting(setting, &args.active.into(), observe, |_| vec![Command::new(["lvchange", flag, &full])])?;
+        host.converge_setting(setting, &args.active.into(), observe, |_| {
+            vec![Command::new(["lvchange", flag, &full])]
+        })?;
     }
     Ok(Outcome::new())
 }
@@ -164,7 +186,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Resolves devices to the names that LVM uses, keeping any extent range, as in `/dev/sdb:0-99`.
 fn devices(names: &[String], host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let one = |name: &String, host: &mut Host| {
-        let (path, pieces) = name.split_once(':').map_or((name.as_str(), None), |(path, pieces)| (path, Some(pieces)));
+        let (path, pieces) = name
+            .split_once(':')
+            .map_or((name.as_str(), None), |(path, pieces)| (path, Some(pieces)));
         // Anything other than a path is an LVM tag, which selects the devices that have it.
         let path = if path.starts_with('/') { device(path, host)? } else { path.to_string() };
         Ok(pieces.map_or(path.clone(), |pieces| format!("{path}:{pieces}")))
@@ -172,9 +196,14 @@ fn devices(names: &[String], host: &mut Host) -> Result<Vec<String>, ModuleError
     names.iter().map(|name| one(name, host)).collect()
 }
 
-/// Returns the volume's size in bytes, or null if it does not exist. `wanted` is (size, tolerance): a size within the tolerance is reported
-/// as that size.
-fn observed_size(vg: &str, name: &str, wanted: Option<(u64, u64)>, host: &mut Host) -> Result<Value, ModuleError> {
+/// Returns the volume's size in bytes, or null if it does not exist. `wanted` is (size, tolerance):
+/// a size within the tolerance is reported as that size.
+fn observed_size(
+    vg: &str,
+    name: &str,
+    wanted: Option<(u64, u64)>,
+    host: &mut Host,
+) -> Result<Value, ModuleError> {
     let size = volume(vg, name, host)?.map(|there| match wanted {
         Some((wanted, slack)) if there.size.abs_diff(wanted) <= slack => wanted,
         _ => there.size,
@@ -199,7 +228,9 @@ fn create(
 ) -> Result<(), ModuleError> {
     if size.is_some_and(|size| size.sign == Sign::Minus) {
         let text = args.size.as_deref().unwrap_or_default();
-        return Err(ModuleError::failed(format!("Bad size specification of '{text}' for creating LV")));
+        return Err(ModuleError::failed(format!(
+            "Bad size specification of '{text}' for creating LV"
+        )));
     }
     let target = target.transpose().map_err(ModuleError::failed)?.flatten();
     // A snapshot of a thin volume allocates space from the pool on demand.
@@ -211,18 +242,22 @@ fn create(
     let setting = Setting { kind: "logical volume", name: &full, field: "size" };
     let wanted = target.or(origin.map(|origin| origin.size)).unwrap_or(0);
     let act = |_: &Value| vec![lvcreate_command(args, name, target, thin_snapshot)];
-    let observe = |host: &mut Host| observed_size(&args.vg, name, Some((wanted, slack(args, group))), host);
+    let observe =
+        |host: &mut Host| observed_size(&args.vg, name, Some((wanted, slack(args, group))), host);
     host.converge_setting(setting, &Value::from(wanted as i64), observe, act).map(|_| ())
 }
 
-/// Builds the `lvcreate` command for a plain volume, thin volume, thin pool or snapshot of `target` bytes.
+/// Builds the `lvcreate` command for a plain volume, thin volume, thin pool or snapshot of `target`
+/// bytes.
 fn lvcreate_command(args: &Args, name: &str, target: Option<u64>, thin_snapshot: bool) -> Command {
     let mut argv = vec!["lvcreate".to_string(), "--yes".to_string()];
     if !args.active {
         argv.push("-an".into());
     }
     let size = target.map(|bytes| format!("{bytes}b"));
-    let flag = |flag: &str| size.iter().flat_map(|size| [flag.to_string(), size.clone()]).collect::<Vec<_>>();
+    let flag = |flag: &str| {
+        size.iter().flat_map(|size| [flag.to_string(), size.clone()]).collect::<Vec<_>>()
+    };
     match (&args.snapshot, &args.lv, &args.thinpool) {
         (Some(_), lv, _) => {
             argv.extend(if thin_snapshot { vec!["-kn".to_string()] } else { flag("-L") });
@@ -253,7 +288,14 @@ fn lvcreate_command(args: &Args, name: &str, target: Option<u64>, thin_snapshot:
 
 /// Resizes the volume to `target` bytes. Skips shrinking if `shrink` is false or the difference is
 /// within rounding; otherwise shrinking fails without `force`.
-fn resize(args: &Args, name: &str, there: &Volume, target: u64, group: &Group, host: &mut Host) -> Result<(), ModuleError> {
+fn resize(
+    args: &Args,
+    name: &str,
+    there: &Volume,
+    target: u64,
+    group: &Group,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     let full = format!("{}/{name}", args.vg);
     let grows = target > there.size;
     if !grows && (!args.shrink || there.size - target <= slack(args, group)) {
@@ -261,15 +303,18 @@ fn resize(args: &Args, name: &str, there: &Volume, target: u64, group: &Group, h
     }
     if grows && !there.thin && target - there.size > group.free && args.opts.is_none() {
         let (needed, free) = (target - there.size, group.free);
-        let message =
-            format!("Logical Volume {name} could not be extended. Not enough free space left ({needed}b required / {free}b available)");
+        let message = format!(
+            "Logical Volume {name} could not be extended. Not enough free space left ({needed}b required / {free}b available)"
+        );
         return Err(host.premature(Failure::new(message)));
     }
     if !grows && target == 0 {
         return Err(ModuleError::failed(format!("Sorry, no shrinking of {name} to 0 permitted.")));
     }
     if !grows && !args.force {
-        return Err(Failure::new(format!("Sorry, no shrinking of {name} without force=true.")).hint("what is on it may be lost").into());
+        return Err(Failure::new(format!("Sorry, no shrinking of {name} without force=true."))
+            .hint("what is on it may be lost")
+            .into());
     }
     let setting = Setting { kind: "logical volume", name: &full, field: "size" };
     let act = |_: &Value| {
@@ -286,10 +331,18 @@ fn resize(args: &Args, name: &str, there: &Volume, target: u64, group: &Group, h
     // size will not.
     let observe = |host: &mut Host| observed_size(&args.vg, name, Some((target, 0)), host);
     if args.opts.is_none() {
-        return host.converge_setting(setting, &Value::from(target as i64), observe, act).map(|_| ());
+        return host
+            .converge_setting(setting, &Value::from(target as i64), observe, act)
+            .map(|_| ());
     }
-    let observe =
-        |host: &mut Host| observed_size(&args.vg, name, Some((target, slack(args, group).min(target.abs_diff(there.size) / 2))), host);
+    let observe = |host: &mut Host| {
+        observed_size(
+            &args.vg,
+            name,
+            Some((target, slack(args, group).min(target.abs_diff(there.size) / 2))),
+            host,
+        )
+    };
     host.converge_setting(setting, &Value::from(target as i64), observe, act).map(|_| ())
 }
 
@@ -313,7 +366,11 @@ impl Size {
             return Ok(Size { sign, amount: Amount::Percent(percent, whole) });
         }
         let digits = rest.trim_end_matches(|c: char| c.is_ascii_alphabetic());
-        let number: f64 = digits.parse().ok().filter(|_| digits.starts_with(|c: char| c.is_ascii_digit())).ok_or_else(bad)?;
+        let number: f64 = digits
+            .parse()
+            .ok()
+            .filter(|_| digits.starts_with(|c: char| c.is_ascii_digit()))
+            .ok_or_else(bad)?;
         let unit = rest[digits.len()..].to_ascii_lowercase();
         // LVM treats input units as powers of two, regardless of their case.
         let factor = match unit.as_str() {
@@ -330,8 +387,14 @@ impl Size {
         Ok(Size { sign, amount: Amount::Bytes(number * factor as f64) })
     }
 
-    /// Returns the size in bytes that the volume should have, in whole extents; `None` if `N%FREE` would not enlarge it.
-    fn target(&self, now: Option<u64>, group: &Group, origin: Option<u64>) -> Result<Option<u64>, String> {
+    /// Returns the size in bytes that the volume should have, in whole extents; `None` if `N%FREE`
+    /// would not enlarge it.
+    fn target(
+        &self,
+        now: Option<u64>,
+        group: &Group,
+        origin: Option<u64>,
+    ) -> Result<Option<u64>, String> {
         let extent = group.extent;
         let amount = match &self.amount {
             Amount::Bytes(bytes) => (*bytes as u64).div_ceil(extent) * extent,
@@ -348,7 +411,11 @@ impl Size {
         Ok(match (self.sign, &self.amount) {
             (Sign::Plus, _) => Some(now + amount),
             (Sign::Minus, _) => Some(now.saturating_sub(amount)),
-            (Sign::Exactly, Amount::Percent(_, whole)) if whole == "FREE" && now >= amount && now > 0 => None,
+            (Sign::Exactly, Amount::Percent(_, whole))
+                if whole == "FREE" && now >= amount && now > 0 =>
+            {
+                None
+            }
             (Sign::Exactly, _) => Some(amount),
         })
     }
@@ -365,8 +432,10 @@ mod tests {
     #[test]
     fn sizes() {
         let group = Group { size: 400 * MIB, free: 100 * MIB, extent: 4 * MIB, volumes: 1 };
-        let of =
-            |text: &str, now: Option<u64>| Size::parse(text).and_then(|size| size.target(now.map(|n| n * MIB), &group, Some(80 * MIB)));
+        let of = |text: &str, now: Option<u64>| {
+            Size::parse(text)
+                .and_then(|size| size.target(now.map(|n| n * MIB), &group, Some(80 * MIB)))
+        };
         for (text, now, wanted) in [
             ("50", None, Some(52)),
             ("50m", Some(52), Some(52)),
@@ -403,17 +472,37 @@ mod tests {
             line(json!({"vg": "v", "lv": "a", "opts": "-r 16", "pvs": ["/dev/b"]}), "a", false),
             "lvcreate --yes -n a -L 8388608b -r 16 v /dev/b"
         );
-        assert_eq!(line(json!({"vg": "v", "lv": "a", "snapshot": "s"}), "s", false), "lvcreate --yes -L 8388608b -s -n s v/a");
-        assert_eq!(line(json!({"vg": "v", "lv": "a", "snapshot": "s"}), "s", true), "lvcreate --yes -kn -s -n s v/a");
-        assert_eq!(line(json!({"vg": "v", "lv": "a", "thinpool": "p"}), "a", false), "lvcreate --yes -n a -V 8388608b -T v/p");
-        assert_eq!(line(json!({"vg": "v", "thinpool": "p", "active": false}), "p", false), "lvcreate --yes -an -L 8388608b -T v/p");
+        assert_eq!(
+            line(json!({"vg": "v", "lv": "a", "snapshot": "s"}), "s", false),
+            "lvcreate --yes -L 8388608b -s -n s v/a"
+        );
+        assert_eq!(
+            line(json!({"vg": "v", "lv": "a", "snapshot": "s"}), "s", true),
+            "lvcreate --yes -kn -s -n s v/a"
+        );
+        assert_eq!(
+            line(json!({"vg": "v", "lv": "a", "thinpool": "p"}), "a", false),
+            "lvcreate --yes -n a -V 8388608b -T v/p"
+        );
+        assert_eq!(
+            line(json!({"vg": "v", "thinpool": "p", "active": false}), "p", false),
+            "lvcreate --yes -an -L 8388608b -T v/p"
+        );
     }
 
     #[test]
     fn what_the_tools_report() {
         // Output of `lvs` from LVM 2.03.16.
-        let rows = super::super::rows("  lv1;54525952;-wi-XX----;\n  [pool_tmeta];4194304;ewi-ao----;\n\n");
-        assert_eq!(rows, [vec!["lv1", "54525952", "-wi-XX----", ""], vec!["[pool_tmeta]", "4194304", "ewi-ao----", ""]]);
+        let rows = super::super::rows(
+            "  lv1;54525952;-wi-XX----;\n  [pool_tmeta];4194304;ewi-ao----;\n\n",
+        );
+        assert_eq!(
+            rows,
+            [
+                vec!["lv1", "54525952", "-wi-XX----", ""],
+                vec!["[pool_tmeta]", "4194304", "ewi-ao----", ""]
+            ]
+        );
         assert_eq!(number(&rows[0], 1), 54_525_952);
     }
 }

@@ -1,8 +1,10 @@
-//! Compares kernel parameters by meaning, because the kernel prints a value in its own form and not as it was written.
+//! Compares kernel parameters by meaning, because the kernel prints a value in its own form and not
+//! as it was written.
 
 use std::collections::BTreeSet;
 
-/// Returns true if writing `wanted` to the parameter `name` would leave the value that the kernel prints as `current`.
+/// Returns true if writing `wanted` to the parameter `name` would leave the value that the kernel
+/// prints as `current`.
 pub(super) fn is_in_force(name: &str, current: &str, wanted: &str) -> bool {
     if current.split_whitespace().eq(wanted.split_whitespace()) {
         return true;
@@ -11,10 +13,13 @@ pub(super) fn is_in_force(name: &str, current: &str, wanted: &str) -> bool {
         return ports(wanted).is_some_and(|wanted| ports(current) == Some(wanted));
     }
     // Writing fewer numbers than a parameter has sets only the first ones.
-    integers(current).zip(integers(wanted)).is_some_and(|(current, wanted)| !wanted.is_empty() && current.starts_with(&wanted))
+    integers(current)
+        .zip(integers(wanted))
+        .is_some_and(|(current, wanted)| !wanted.is_empty() && current.starts_with(&wanted))
 }
 
-/// Parses a list such as `8080,9000-9010`. The kernel prints it sorted, with adjacent ports merged into ranges.
+/// Parses a list such as `8080,9000-9010`. The kernel prints it sorted, with adjacent ports merged
+/// into ranges.
 fn ports(text: &str) -> Option<BTreeSet<u16>> {
     let mut ports = BTreeSet::new();
     for item in text.split(',').map(str::trim).filter(|item| !item.is_empty()) {
@@ -24,7 +29,8 @@ fn ports(text: &str) -> Option<BTreeSet<u16>> {
     Some(ports)
 }
 
-/// Parses decimal, hexadecimal (`0x10`) and octal (`020`) numbers. The kernel prints them all in decimal.
+/// Parses decimal, hexadecimal (`0x10`) and octal (`020`) numbers. The kernel prints them all in
+/// decimal.
 fn integers(text: &str) -> Option<Vec<i128>> {
     let integer = |word: &str| match word.strip_prefix("0x").or_else(|| word.strip_prefix("0X")) {
         Some(digits) => i128::from_str_radix(digits, 16).ok(),
@@ -53,7 +59,11 @@ mod tests {
             ("kernel.printk", "3\t4\t1\t7\n", "", false),
             ("kernel.core_pattern", "core extra\n", "core", false),
         ] {
-            assert_eq!(is_in_force(name, current, wanted), expected, "{name}: {current:?} and {wanted:?}");
+            assert_eq!(
+                is_in_force(name, current, wanted),
+                expected,
+                "{name}: {current:?} and {wanted:?}"
+            );
         }
     }
 }

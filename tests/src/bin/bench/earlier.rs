@@ -21,7 +21,8 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// Times the standard tasks and a plan for a fleet. Short runs vary the most, so they get the most
 /// pairs.
 pub(super) fn measure(earlier: &Path, rounds: usize) -> Result<Vec<Row>, Failure> {
-    let earlier = earlier.canonicalize().map_err(|error| format!("{}: {error}", earlier.display()))?;
+    let earlier =
+        earlier.canonicalize().map_err(|error| format!("{}: {error}", earlier.display()))?;
     let programs = [earlier, built("engine")];
     let mut rows = applies(&programs, rounds)?;
     rows.push(plans(&programs, rounds)?);
@@ -34,10 +35,12 @@ fn applies(programs: &[PathBuf; 2], rounds: usize) -> Result<Vec<Row>, Failure> 
     let homes = NAMES.map(|name| hosts.folder().join(name));
     homes.iter().try_for_each(std::fs::create_dir_all)?;
     let ways = programs.each_ref().map(|program| usual::engines(&hosts, program));
-    let (kept, anew) = (ways.each_ref().map(|[kept, _]| kept), ways.each_ref().map(|[_, anew]| anew));
+    let (kept, anew) =
+        (ways.each_ref().map(|[kept, _]| kept), ways.each_ref().map(|[_, anew]| anew));
     let apply = |contenders: [&Contender; 2], which: usize, again: bool| {
         std::thread::sleep(PAUSE);
-        usual::time(contenders[which], &hosts, &homes[which], again).map(|cost| [cost.seconds, cost.worked])
+        usual::time(contenders[which], &hosts, &homes[which], again)
+            .map(|cost| [cost.seconds, cost.worked])
     };
     let first = pairs("first apply", rounds * 2, |which| {
         hosts.reset()?;
@@ -46,7 +49,8 @@ fn applies(programs: &[PathBuf; 2], rounds: usize) -> Result<Vec<Row>, Failure> 
     // Install both builds' agents on the hosts.
     (0..2).try_for_each(|which| apply(kept, which, true).map(drop))?;
     let again = pairs("again", rounds * 30, |which| apply(kept, which, true))?;
-    let connecting = pairs("again, connecting anew", rounds * 10, |which| apply(anew, which, true))?;
+    let connecting =
+        pairs("again, connecting anew", rounds * 10, |which| apply(anew, which, true))?;
     Ok([first, again, connecting].map(|pairs| pairs.row("work")).into())
 }
 
@@ -67,7 +71,11 @@ struct Pairs {
 }
 
 /// Runs `count` pairs. `run` receives 0 for the earlier build and 1 for the current one.
-fn pairs(what: &str, count: usize, run: impl Fn(usize) -> Result<[f64; 2], Failure>) -> Result<Pairs, Failure> {
+fn pairs(
+    what: &str,
+    count: usize,
+    run: impl Fn(usize) -> Result<[f64; 2], Failure>,
+) -> Result<Pairs, Failure> {
     let mut taken = vec![[[0.0; 2]; 2]; count];
     for (number, pair) in taken.iter_mut().enumerate() {
         for which in [number % 2, 1 - number % 2] {
@@ -82,8 +90,20 @@ impl Pairs {
     /// Builds the table row; `other` names the second metric.
     fn row(self, other: &str) -> Row {
         let seconds = |which: usize| median(self.taken.iter().map(|pair| pair[which][0]).collect());
-        let ratio = |figure: usize| median(self.taken.iter().map(|[earlier, now]| now[figure] / earlier[figure]).collect());
-        let row = Row::new(&self.what).figure(NAMES[0], seconds(0), "s", None).figure(NAMES[1], seconds(1), "s", None);
-        row.figure("time, of earlier", ratio(0), "x", None).figure(format!("{other}, of earlier"), ratio(1), "x", None)
+        let ratio = |figure: usize| {
+            median(self.taken.iter().map(|[earlier, now]| now[figure] / earlier[figure]).collect())
+        };
+        let row = Row::new(&self.what).figure(NAMES[0], seconds(0), "s", None).figure(
+            NAMES[1],
+            seconds(1),
+            "s",
+            None,
+        );
+        row.figure("time, of earlier", ratio(0), "x", None).figure(
+            format!("{other}, of earlier"),
+            ratio(1),
+            "x",
+            None,
+        )
     }
 }

@@ -45,7 +45,10 @@ fn serve<S: Future<Output = io::Result<()>> + Send + 'static>(
     Ok(())
 }
 
-async fn host(input: impl AsyncRead + Unpin, mut output: impl AsyncWrite + Unpin) -> io::Result<()> {
+async fn host(
+    input: impl AsyncRead + Unpin,
+    mut output: impl AsyncWrite + Unpin,
+) -> io::Result<()> {
     let mut input = BufReader::new(input);
     let hello = FromAgent::Hello {
         version: messages::VERSION.into(),
@@ -62,7 +65,11 @@ async fn host(input: impl AsyncRead + Unpin, mut output: impl AsyncWrite + Unpin
         bytes.resize(length as usize, 0);
         input.read_exact(&mut bytes).await?;
         match messages::decode(&bytes)? {
-            ToAgent::Run(request) => output.write_all(&messages::encode(&FromAgent::Done(simulate_response(&request)))?).await?,
+            ToAgent::Run(request) => {
+                output
+                    .write_all(&messages::encode(&FromAgent::Done(simulate_response(&request)))?)
+                    .await?
+            }
             ToAgent::Beat | ToAgent::Hold => {}
             _ => return Ok(()),
         }
@@ -71,19 +78,40 @@ async fn host(input: impl AsyncRead + Unpin, mut output: impl AsyncWrite + Unpin
 
 /// Returns a simulated host's response to a task.
 fn simulate_response(request: &Request) -> Response {
-    let path = ["path", "dest"].iter().find_map(|name| request.args.get(*name)).cloned().unwrap_or(Value::Null);
+    let path = ["path", "dest"]
+        .iter()
+        .find_map(|name| request.args.get(*name))
+        .cloned()
+        .unwrap_or(Value::Null);
     let mut returns = Map::default();
     match request.module.as_str() {
         "stat" => {
-            let stat = [("exists", Value::Bool(true)), ("isdir", Value::Bool(true)), ("path", path.clone()), ("uid", Value::Int(0))];
+            let stat = [
+                ("exists", Value::Bool(true)),
+                ("isdir", Value::Bool(true)),
+                ("path", path.clone()),
+                ("uid", Value::Int(0)),
+            ];
             returns.insert("stat".into(), Value::map(stat));
         }
         _ => {
-            let state = [("dest", path.clone()), ("mode", "0644".into()), ("owner", "root".into()), ("group", "root".into())];
+            let state = [
+                ("dest", path.clone()),
+                ("mode", "0644".into()),
+                ("owner", "root".into()),
+                ("group", "root".into()),
+            ];
             returns.extend(state.map(|(name, value)| (Value::str(name), value)));
         }
     }
     let is_behind = request.module == "template" && path.to_string().contains(BEHIND);
-    let changes = is_behind.then(|| Change::new(Action::Update, "file", path.to_string()).field("content", "old\n", "new\n"));
-    Response { id: request.id, returns, changes: changes.into_iter().collect(), ..Response::default() }
+    let changes = is_behind.then(|| {
+        Change::new(Action::Update, "file", path.to_string()).field("content", "old\n", "new\n")
+    });
+    Response {
+        id: request.id,
+        returns,
+        changes: changes.into_iter().collect(),
+        ..Response::default()
+    }
 }

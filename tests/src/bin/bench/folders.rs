@@ -27,7 +27,9 @@ pub(super) fn measure(most: usize) -> Result<Vec<Row>, Failure> {
     let hosts = Hosts::start(1)?;
     let folder = tempfile::tempdir()?;
     let (mut rows, mut least) = (Vec::new(), None);
-    let counts = std::iter::successors(Some(MIN_FILES), |count| Some(count * 10)).take_while(|count| *count < most).chain([most]);
+    let counts = std::iter::successors(Some(MIN_FILES), |count| Some(count * 10))
+        .take_while(|count| *count < most)
+        .chain([most]);
     for count in counts {
         let tree = folder.path().join(count.to_string());
         for file in 0..count {
@@ -39,9 +41,13 @@ pub(super) fn measure(most: usize) -> Result<Vec<Row>, Failure> {
         }
         let playbook = folder.path().join("site.yaml");
         let task = format!("    - copy: {{src: {}, dest: /srv/}}\n", tree.display());
-        std::fs::write(&playbook, format!("- hosts: all\n  gather_facts: false\n  tasks:\n{task}"))?;
+        std::fs::write(
+            &playbook,
+            format!("- hosts: all\n  gather_facts: false\n  tasks:\n{task}"),
+        )?;
         let mut row = Row::new(format!("{count} files"));
-        let runs: [(&str, &[&str]); 3] = [("plan", &["plan"]), ("apply", &["apply", "--yes"]), ("again", &["apply", "--yes"])];
+        let runs: [(&str, &[&str]); 3] =
+            [("plan", &["plan"]), ("apply", &["apply", "--yes"]), ("again", &["apply", "--yes"])];
         let runs = if count > MAX_APPLIED_FILES { &runs[..1] } else { &runs };
         for (what, verb) in runs {
             let (seconds, work, here) = run(&hosts, verb, &playbook, folder.path())?;
@@ -52,9 +58,19 @@ pub(super) fn measure(most: usize) -> Result<Vec<Row>, Failure> {
             let there = memory(&hosts)?;
             if is_plan {
                 let least = least.get_or_insert(work / count as f64);
-                row = row.figure("plan, of the least by file", work / count as f64 / *least, "x", Some(GROWTH));
+                row = row.figure(
+                    "plan, of the least by file",
+                    work / count as f64 / *least,
+                    "x",
+                    Some(GROWTH),
+                );
                 row = row.figure("memory here", here, "MiB", None);
-                row = row.figure("memory there", there, "MiB", (count == most).then_some(Goal::AtMost(PLAN_LIMITS.1)));
+                row = row.figure(
+                    "memory there",
+                    there,
+                    "MiB",
+                    (count == most).then_some(Goal::AtMost(PLAN_LIMITS.1)),
+                );
             }
         }
         rows.push(row);
@@ -65,24 +81,49 @@ pub(super) fn measure(most: usize) -> Result<Vec<Row>, Failure> {
 
 /// Runs `engine` and returns the elapsed seconds, the CPU seconds of controller and host, and the
 /// controller's peak memory in MiB.
-fn run(hosts: &Hosts, verb: &[&str], playbook: &Path, home: &Path) -> Result<(f64, f64, f64), Failure> {
+fn run(
+    hosts: &Hosts,
+    verb: &[&str],
+    playbook: &Path,
+    home: &Path,
+) -> Result<(f64, f64, f64), Failure> {
     hosts.sh(0, &format!("nohup sh -c '{MEMORY_WATCH_SCRIPT}' >/dev/null 2>&1 &"));
     let (start, before) = (Instant::now(), hosts.worked());
     let mut command = Command::new("/usr/bin/time");
-    command.args(["-f", "%U %S %M measured"]).arg(built("engine")).args(verb).arg("-i").arg(hosts.folder().join("inventory.yaml"));
-    let output = command.arg(playbook).env("HOME", home).stdin(Stdio::null()).stdout(Stdio::null()).output()?;
+    command
+        .args(["-f", "%U %S %M measured"])
+        .arg(built("engine"))
+        .args(verb)
+        .arg("-i")
+        .arg(hosts.folder().join("inventory.yaml"));
+    let output = command
+        .arg(playbook)
+        .env("HOME", home)
+        .stdin(Stdio::null())
+        .stdout(Stdio::null())
+        .output()?;
     let said = String::from_utf8_lossy(&output.stderr).into_owned();
     if !output.status.success() {
         return Err(format!("{command:?} failed:\n{said}").into());
     }
-    let measured = said.lines().find_map(|line| line.strip_suffix(" measured")).ok_or("`time` tells nothing")?;
+    let measured = said
+        .lines()
+        .find_map(|line| line.strip_suffix(" measured"))
+        .ok_or("`time` tells nothing")?;
     let figures: Vec<f64> = measured.split(' ').filter_map(|figure| figure.parse().ok()).collect();
-    let [user, system, kib] = figures[..] else { return Err(format!("`time` tells {measured}").into()) };
-    Ok((start.elapsed().as_secs_f64(), user + system + (hosts.worked() - before).as_secs_f64(), kib / 1024.0))
+    let [user, system, kib] = figures[..] else {
+        return Err(format!("`time` tells {measured}").into());
+    };
+    Ok((
+        start.elapsed().as_secs_f64(),
+        user + system + (hosts.worked() - before).as_secs_f64(),
+        kib / 1024.0,
+    ))
 }
 
 /// Returns the peak memory of any agent on the host during the last run, in MiB.
 fn memory(hosts: &Hosts) -> Result<f64, Failure> {
-    let kib = hosts.sh(0, "kill $(cat /run/watch.pid); sort -n /run/agent-memory | tail -n 1 | cut -d' ' -f1");
+    let kib = hosts
+        .sh(0, "kill $(cat /run/watch.pid); sort -n /run/agent-memory | tail -n 1 | cut -d' ' -f1");
     Ok(kib.trim().parse::<f64>()? / 1024.0)
 }

@@ -48,25 +48,57 @@ pub(super) fn measure(count: usize, rounds: usize, peer: &Path) -> Result<Vec<Ro
         own.push(seconds(&built("engine"), &["install", "-s", &url], &home.join("own"))?);
         note("first", "engine", own[round]);
         std::fs::remove_dir_all(home.join("own/.ansible"))?;
-        again.push(seconds(&built("engine"), &["install", "--locked", "-s", &url], &home.join("own"))?);
+        again.push(seconds(
+            &built("engine"),
+            &["install", "--locked", "-s", &url],
+            &home.join("own"),
+        )?);
         note("by the lock file", "engine", again[round]);
-        theirs.push(seconds(peer, &["install", "-r", "requirements.yml", "-s", &url], &home.join("theirs"))?);
+        theirs.push(seconds(
+            peer,
+            &["install", "-r", "requirements.yml", "-s", &url],
+            &home.join("theirs"),
+        )?);
         note("first", "ansible-galaxy", theirs[round]);
     }
     let (own, again, theirs) = (median(own), median(again), median(theirs));
-    let first = Row::new(format!("{} roles and collections", 2 * count)).figure("engine", own, "s", None);
-    let first = first.figure("ansible-galaxy", theirs, "s", None).figure("engine is faster", theirs / own, "x", Some(MIN_SPEEDUP));
-    Ok(vec![first, Row::new("the same by the lock file and the cache").figure("engine", again, "s", Some(MAX_REINSTALL_SECONDS))])
+    let first =
+        Row::new(format!("{} roles and collections", 2 * count)).figure("engine", own, "s", None);
+    let first = first.figure("ansible-galaxy", theirs, "s", None).figure(
+        "engine is faster",
+        theirs / own,
+        "x",
+        Some(MIN_SPEEDUP),
+    );
+    Ok(vec![
+        first,
+        Row::new("the same by the lock file and the cache").figure(
+            "engine",
+            again,
+            "s",
+            Some(MAX_REINSTALL_SECONDS),
+        ),
+    ])
 }
 
 /// Times a program in seconds, with `home` as its working and home directory.
 fn seconds(program: &Path, args: &[&str], home: &Path) -> Result<f64, Failure> {
     let mut command = Command::new(program);
-    command.args(args).current_dir(home).env("HOME", home).env_remove("XDG_CACHE_HOME").stdin(Stdio::null());
+    command
+        .args(args)
+        .current_dir(home)
+        .env("HOME", home)
+        .env_remove("XDG_CACHE_HOME")
+        .stdin(Stdio::null());
     let started = Instant::now();
     let said = command.output()?;
     if !said.status.success() {
-        return Err(format!("{} failed: {}", program.display(), String::from_utf8_lossy(&said.stderr)).into());
+        return Err(format!(
+            "{} failed: {}",
+            program.display(),
+            String::from_utf8_lossy(&said.stderr)
+        )
+        .into());
     }
     Ok(started.elapsed().as_secs_f64())
 }
@@ -80,12 +112,20 @@ fn site(folder: &Path, count: usize, base: &str) -> Result<(Site, String), Failu
     let mut archives = Vec::new();
     for number in 0..count {
         let role = folder.join(format!("role-{number}-1.0.0"));
-        for (file, text) in [("tasks/main.yml", "- debug:\n"), ("meta/main.yml", "galaxy_info: {author: me}\ndependencies: []\n")] {
+        for (file, text) in [
+            ("tasks/main.yml", "- debug:\n"),
+            ("meta/main.yml", "galaxy_info: {author: me}\ndependencies: []\n"),
+        ] {
             let path = role.join(file);
             std::fs::create_dir_all(path.parent().unwrap_or(&role))?;
             std::fs::write(path, text)?;
         }
-        let packed = Command::new("tar").arg("-C").arg(folder).arg("-czf-").arg(role.file_name().unwrap_or_default()).output()?;
+        let packed = Command::new("tar")
+            .arg("-C")
+            .arg(folder)
+            .arg("-czf-")
+            .arg(role.file_name().unwrap_or_default())
+            .output()?;
         archives.push((format!("/role-{number}.tar.gz"), packed.stdout));
         let source = format!("{base}/role-{number}.tar.gz");
         add(
@@ -101,24 +141,37 @@ fn site(folder: &Path, count: usize, base: &str) -> Result<(Site, String), Failu
 
         let sources = folder.join(format!("set{number}"));
         std::fs::create_dir_all(sources.join("plugins/modules"))?;
-        let about = format!("{{namespace: bench, name: set{number}, version: 1.0.0, readme: README.md, authors: [me]}}\n");
+        let about = format!(
+            "{{namespace: bench, name: set{number}, version: 1.0.0, readme: README.md, authors: [me]}}\n"
+        );
         std::fs::write(sources.join("galaxy.yml"), about)?;
         std::fs::write(sources.join("README.md"), "# Set\n")?;
         for module in 0..20 {
-            std::fs::write(sources.join(format!("plugins/modules/m{module}.py")), "# A module\n".repeat(200))?;
+            std::fs::write(
+                sources.join(format!("plugins/modules/m{module}.py")),
+                "# A module\n".repeat(200),
+            )?;
         }
-        let built =
-            Command::new(built("engine")).args(["galaxy", "collection", "build", "--output-path"]).arg(folder).arg(&sources).output()?;
+        let built = Command::new(built("engine"))
+            .args(["galaxy", "collection", "build", "--output-path"])
+            .arg(folder)
+            .arg(&sources)
+            .output()?;
         let name = format!("bench-set{number}-1.0.0.tar.gz");
-        let bytes = std::fs::read(folder.join(&name)).map_err(|error| format!("{error}: {}", String::from_utf8_lossy(&built.stderr)))?;
-        let digest: String = Sha256::digest(&bytes).iter().map(|byte| format!("{byte:02x}")).collect();
+        let bytes = std::fs::read(folder.join(&name))
+            .map_err(|error| format!("{error}: {}", String::from_utf8_lossy(&built.stderr)))?;
+        let digest: String =
+            Sha256::digest(&bytes).iter().map(|byte| format!("{byte:02x}")).collect();
         let root = format!("/api/v3/collections/bench/set{number}/");
         let version = json!({ "version": "1.0.0", "href": format!("{root}versions/1.0.0/") });
         add(
             root.clone(),
             &json!({ "namespace": "bench", "name": format!("set{number}"), "highest_version": version, "updated_at": "2026-01-01T00:00:00Z", "created_at": "2026-01-01T00:00:00Z", "versions_url": format!("{root}versions/") }),
         );
-        add(format!("{root}versions/"), &json!({ "meta": { "count": 1 }, "links": { "next": null }, "data": [version] }));
+        add(
+            format!("{root}versions/"),
+            &json!({ "meta": { "count": 1 }, "links": { "next": null }, "data": [version] }),
+        );
         add(
             format!("{root}versions/1.0.0/"),
             &json!({
@@ -144,8 +197,14 @@ fn answer(mut stream: TcpStream, site: &Site) -> std::io::Result<()> {
     let target = first.split(' ').nth(1).unwrap_or_default();
     let (path, query) = target.split_once('?').unwrap_or((target, ""));
     let named = query.split('&').find_map(|pair| pair.strip_prefix("name="));
-    let found = named.and_then(|name| site.get(&format!("{path} {name}"))).or_else(|| site.get(path));
-    let (status, body): (&str, &[u8]) = found.map_or(("404 Not Found", b"{}"), |body| ("200 OK", body));
-    write!(stream, "HTTP/1.1 {status}\r\nContent-Type: application/json\r\nContent-Length: {}\r\nConnection: close\r\n\r\n", body.len())?;
+    let found =
+        named.and_then(|name| site.get(&format!("{path} {name}"))).or_else(|| site.get(path));
+    let (status, body): (&str, &[u8]) =
+        found.map_or(("404 Not Found", b"{}"), |body| ("200 OK", body));
+    write!(
+        stream,
+        "HTTP/1.1 {status}\r\nContent-Type: application/json\r\nContent-Length: {}\r\nConnection: close\r\n\r\n",
+        body.len()
+    )?;
     stream.write_all(body)
 }

@@ -22,7 +22,12 @@ pub(super) fn measure(hosts: usize, peer: &Path, rounds: usize) -> Result<Vec<Ro
         let path = folder.path().join("hosts.yaml").display().to_string();
         let own = seconds(&built("engine"), &["inventory", "-i", &path], rounds.max(3))?;
         let theirs = seconds(peer, &["--list", "-i", &path], rounds)?;
-        let row = Row::new(format!("{hosts} hosts")).figure("engine", own, "s", None).figure("ansible-inventory", theirs, "s", None);
+        let row = Row::new(format!("{hosts} hosts")).figure("engine", own, "s", None).figure(
+            "ansible-inventory",
+            theirs,
+            "s",
+            None,
+        );
         let row = row.figure("engine is faster", theirs / own, "x", half.map(|_| MIN_SPEEDUP));
         rows.push(match half.replace(own) {
             Some(half) => row.figure("as long as half", own / half, "x", Some(GROWTH)),
@@ -37,7 +42,12 @@ fn seconds(program: &Path, args: &[&str], rounds: usize) -> Result<f64, Failure>
     let mut times = Vec::new();
     for _ in 0..rounds {
         let started = Instant::now();
-        let status = Command::new(program).args(args).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).status()?;
+        let status = Command::new(program)
+            .args(args)
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .stderr(Stdio::null())
+            .status()?;
         if !status.success() {
             return Err(format!("{} failed: {status}", program.display()).into());
         }

@@ -13,8 +13,13 @@ use std::time::Instant;
 const LARGE: &str = "MiB in one file";
 
 /// Each workload's description and full size.
-const LOADS: [(&str, usize); 5] =
-    [("small files by a loop", 1000), ("files of a directory", 5000), (LARGE, 1024), ("skipped tasks", 100), ("included files", 1000)];
+const LOADS: [(&str, usize); 5] = [
+    ("small files by a loop", 1000),
+    ("files of a directory", 5000),
+    (LARGE, 1024),
+    ("skipped tasks", 100),
+    ("included files", 1000),
+];
 
 /// The required speedup over each peer, in general and for the large file, for which even plain ssh
 /// is only nine times as fast.
@@ -33,9 +38,12 @@ pub(super) fn measure(part: usize, rounds: usize, programs: &Path) -> Result<Vec
         let mut engine = Command::new(built("engine"));
         engine.args(["apply", "--yes"]);
         let mut core = Command::new(programs.join("ansible-playbook"));
-        core.env("ANSIBLE_PIPELINING", "True").env("ANSIBLE_PYTHON_INTERPRETER", "/usr/bin/python3");
+        core.env("ANSIBLE_PIPELINING", "True")
+            .env("ANSIBLE_PYTHON_INTERPRETER", "/usr/bin/python3");
         let mut with_mitogen = Command::new(programs.join("ansible-playbook"));
-        with_mitogen.env("ANSIBLE_PYTHON_INTERPRETER", "/usr/bin/python3").envs(strategies.iter().cloned());
+        with_mitogen
+            .env("ANSIBLE_PYTHON_INTERPRETER", "/usr/bin/python3")
+            .envs(strategies.iter().cloned());
         let mut commands = vec![("engine", engine), (PEERS[0].0, core), (PEERS[1].0, with_mitogen)];
         for (_, command) in &mut commands {
             command.arg("-i").arg(hosts.folder().join("inventory.yaml")).arg(&playbook);
@@ -43,7 +51,11 @@ pub(super) fn measure(part: usize, rounds: usize, programs: &Path) -> Result<Vec
         if *what == LARGE {
             // Plain ssh gives the lower bound for a file of this size.
             let mut ssh = Command::new("sh");
-            let line = format!("exec ssh -F {} node-0 'cat >/srv/large' <{}/large", hosts.ssh_config().display(), folder.path().display());
+            let line = format!(
+                "exec ssh -F {} node-0 'cat >/srv/large' <{}/large",
+                hosts.ssh_config().display(),
+                folder.path().display()
+            );
             ssh.args(["-c", &line]);
             commands.push(("ssh", ssh));
         }
@@ -54,7 +66,8 @@ pub(super) fn measure(part: usize, rounds: usize, programs: &Path) -> Result<Vec
                 let start = Instant::now();
                 let output = command.env("HOME", folder.path()).stdin(Stdio::null()).output()?;
                 if !output.status.success() {
-                    let said = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
+                    let said = String::from_utf8_lossy(&output.stdout).into_owned()
+                        + &String::from_utf8_lossy(&output.stderr);
                     return Err(format!("{name} failed at {what}:\n{said}").into());
                 }
                 let seconds = start.elapsed().as_secs_f64();
@@ -72,7 +85,12 @@ pub(super) fn measure(part: usize, rounds: usize, programs: &Path) -> Result<Vec
             }
             if let Some((_, goals)) = PEERS.iter().find(|(peer, _)| peer == name) {
                 let goal = goals[usize::from(*what == LARGE)];
-                row = row.figure(format!("{name}, of engine"), time / own, "x", Some(Goal::AtLeast(goal)));
+                row = row.figure(
+                    format!("{name}, of engine"),
+                    time / own,
+                    "x",
+                    Some(Goal::AtLeast(goal)),
+                );
             }
         }
         rows.push(row);
@@ -85,10 +103,13 @@ fn load(number: usize, count: usize, folder: &Path) -> Result<String, Failure> {
     let head = "- hosts: all\n  gather_facts: false\n  tasks:\n";
     let each = format!("      loop: \"{{{{ range({count}) | list }}}}\"\n");
     Ok(match number {
-        0 => format!("{head}    - copy: {{content: \"{{{{ item }}}}\\n\", dest: \"/srv/file-{{{{ item }}}}\"}}\n{each}"),
+        0 => format!(
+            "{head}    - copy: {{content: \"{{{{ item }}}}\\n\", dest: \"/srv/file-{{{{ item }}}}\"}}\n{each}"
+        ),
         1 => {
             for file in 0..count {
-                let path = folder.join("tree").join(format!("{}", file / 100)).join(format!("{file}"));
+                let path =
+                    folder.join("tree").join(format!("{}", file / 100)).join(format!("{file}"));
                 std::fs::create_dir_all(path.parent().unwrap_or(folder))?;
                 std::fs::write(path, format!("{file}\n").repeat(100))?;
             }
@@ -110,7 +131,10 @@ fn load(number: usize, count: usize, folder: &Path) -> Result<String, Failure> {
             }
             format!("{head}    - copy: {{src: {}/large, dest: /srv/large}}\n", folder.display())
         }
-        3 => format!("{head}{}", "    - command: echo\n      when: inventory_hostname == 'nobody'\n".repeat(count)),
+        3 => format!(
+            "{head}{}",
+            "    - command: echo\n      when: inventory_hostname == 'nobody'\n".repeat(count)
+        ),
         _ => {
             std::fs::write(folder.join("one.yaml"), "- set_fact: {last: \"{{ item }}\"}\n")?;
             format!("{head}    - include_tasks: one.yaml\n{each}")

@@ -59,13 +59,15 @@ enum Other {
         #[arg(long, value_name = "FILE")]
         program: Option<PathBuf>,
     },
-    /// Copy directories of many small files to one host, to check that time and memory scale linearly
+    /// Copy directories of many small files to one host, to check that time and memory scale
+    /// linearly
     Folders {
         /// Number of files in the largest directory
         #[arg(long, default_value_t = 200_000)]
         files: usize,
     },
-    /// Time installing roles and collections from a local Galaxy server, compared with ansible-galaxy
+    /// Time installing roles and collections from a local Galaxy server, compared with
+    /// ansible-galaxy
     Install {
         /// Number of roles, and of collections
         #[arg(long, default_value_t = 15)]
@@ -77,10 +79,11 @@ enum Other {
         #[arg(long, default_value_t = 200)]
         delay: u64,
     },
-    /// Time bulk workloads on one host (a file loop, a directory, a large file, skipped tasks, includes), compared with ansible-core and
-    /// Mitogen
+    /// Time bulk workloads on one host (a file loop, a directory, a large file, skipped tasks,
+    /// includes), compared with ansible-core and Mitogen
     Loads {
-        /// Divide each workload's size by this number so that the other tools finish; 1 runs the full size
+        /// Divide each workload's size by this number so that the other tools finish; 1 runs the
+        /// full size
         #[arg(long, default_value_t = 10)]
         part: usize,
     },
@@ -90,9 +93,11 @@ enum Other {
         #[arg(long, default_value_t = 200)]
         names: usize,
     },
-    /// Time planning and installing 20 new packages, in a loop and as separate tasks, compared with one `apt-get` call and ansible-core
+    /// Time planning and installing 20 new packages, in a loop and as separate tasks, compared with
+    /// one `apt-get` call and ansible-core
     Packages,
-    /// Time planning and applying popular roles on an already configured host, compared with ansible-core and Mitogen
+    /// Time planning and applying popular roles on an already configured host, compared with
+    /// ansible-core and Mitogen
     Roles {
         /// Name prefixes of playbooks in `tests/roles`
         #[arg(required = true)]
@@ -104,12 +109,14 @@ enum Other {
         #[arg(long, default_value_t = 10_000)]
         hosts: usize,
     },
-    /// Compare an apply over the message bus with one over SSH, and time a plan for many hosts behind workers
+    /// Compare an apply over the message bus with one over SSH, and time a plan for many hosts
+    /// behind workers
     Workers {
         /// Number of simulated hosts
         #[arg(long, default_value_t = 10_000)]
         hosts: usize,
-        /// Number of workers; each needs four file descriptors per host, so the open file limit applies
+        /// Number of workers; each needs four file descriptors per host, so the open file limit
+        /// applies
         #[arg(long, default_value_t = 4)]
         workers: usize,
     },
@@ -137,16 +144,30 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
         Some(Other::Contact) => contact::measure(cli.rounds),
         Some(Other::Earlier { program }) => earlier::measure(program, cli.rounds),
         Some(Other::Inventory { hosts, program }) => {
-            let program = program.clone().map_or_else(|| peers::installed().map(|programs| programs.join("ansible-inventory")), Ok)?;
+            let program = program.clone().map_or_else(
+                || peers::installed().map(|programs| programs.join("ansible-inventory")),
+                Ok,
+            )?;
             inventory::measure(*hosts, &program, cli.rounds)
         }
         Some(Other::Folders { files }) => folders::measure(*files),
-        Some(Other::Install { count }) => install::measure(*count, cli.rounds, &peers::installed()?.join("ansible-galaxy")),
-        Some(Other::Link { delay }) => link::measure(cli.hosts, Duration::from_millis(*delay), cli.rounds, &peers::installed()?),
-        Some(Other::Loads { part }) => loads::measure((*part).max(1), cli.rounds, &peers::installed()?),
+        Some(Other::Install { count }) => {
+            install::measure(*count, cli.rounds, &peers::installed()?.join("ansible-galaxy"))
+        }
+        Some(Other::Link { delay }) => link::measure(
+            cli.hosts,
+            Duration::from_millis(*delay),
+            cli.rounds,
+            &peers::installed()?,
+        ),
+        Some(Other::Loads { part }) => {
+            loads::measure((*part).max(1), cli.rounds, &peers::installed()?)
+        }
         Some(Other::Names { names }) => names::measure(cli.hosts, *names, cli.rounds),
         Some(Other::Packages) => packages::measure(cli.rounds, &peers::installed()?),
-        Some(Other::Roles { names }) => roles::measure(names, cli.rounds, &::tests::python::ansible()?),
+        Some(Other::Roles { names }) => {
+            roles::measure(names, cli.rounds, &::tests::python::ansible()?)
+        }
         Some(Other::Scale { hosts }) => scale::measure(*hosts),
         Some(Other::Workers { hosts, workers }) => workers::measure(*hosts, *workers, cli.rounds),
         Some(Other::Fleet { socket, logins }) => {

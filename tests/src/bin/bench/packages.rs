@@ -50,10 +50,14 @@ pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failur
     hosts.sh(0, RESET);
     let all: Vec<String> = (1..=COUNT).map(|number| format!("bench-{number}")).collect();
     let head = "- hosts: all\n  gather_facts: false\n  tasks:\n";
-    let looped = format!("{head}    - apt: {{name: \"{{{{ item }}}}\"}}\n      loop: [{}]\n", all.join(", "));
+    let looped = format!(
+        "{head}    - apt: {{name: \"{{{{ item }}}}\"}}\n      loop: [{}]\n",
+        all.join(", ")
+    );
     let tasks: String = all.iter().map(|name| format!("    - apt: {{name: {name}}}\n")).collect();
     let listed = format!("{head}    - apt: {{name: [{}]}}\n", all.join(", "));
-    let playbooks = [("a loop", looped), ("a task each", format!("{head}{tasks}")), ("one task", listed)];
+    let playbooks =
+        [("a loop", looped), ("a task each", format!("{head}{tasks}")), ("one task", listed)];
     let inventory = hosts.folder().join("inventory.yaml");
     let engine = |verb: &[&str], playbook: &Path| {
         let mut command = hosts.counted(&built("engine").display().to_string());
@@ -69,7 +73,9 @@ pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failur
     let check = |playbook: &Path| {
         let mut command = Command::new(programs.join("ansible-playbook"));
         command.args(["--check", "-i"]).arg(&inventory).arg(playbook);
-        command.env("ANSIBLE_PIPELINING", "True").env("ANSIBLE_PYTHON_INTERPRETER", "/usr/bin/python3");
+        command
+            .env("ANSIBLE_PIPELINING", "True")
+            .env("ANSIBLE_PYTHON_INTERPRETER", "/usr/bin/python3");
         command
     };
     let mut rows = Vec::new();
@@ -81,20 +87,36 @@ pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failur
                 .map(|number| pair(&hosts, (what, names), commands(), number % 2, folder.path()))
                 .collect::<Result<Vec<_>, _>>()
         };
-        let plans = pairs(["simulate", "plan"], &|| [apt("install --simulate"), engine(&["plan"], &playbook)])?;
-        let applies = pairs(["install", "apply"], &|| [apt("install"), engine(&["apply", "--yes"], &playbook)])?;
-        let checks = (0..rounds).map(|_| run(&hosts, check(&playbook), folder.path()).map(|cost| cost.seconds));
+        let plans = pairs(["simulate", "plan"], &|| {
+            [apt("install --simulate"), engine(&["plan"], &playbook)]
+        })?;
+        let applies = pairs(["install", "apply"], &|| {
+            [apt("install"), engine(&["apply", "--yes"], &playbook)]
+        })?;
+        let checks = (0..rounds)
+            .map(|_| run(&hosts, check(&playbook), folder.path()).map(|cost| cost.seconds));
         let checked = median(checks.collect::<Result<_, _>>()?);
         let own = |pairs: &[[Cost; 2]]| median(pairs.iter().map(|[_, own]| own.seconds).collect());
-        let by_time = |pairs: &[[Cost; 2]]| median(pairs.iter().map(|[apt, own]| own.seconds / apt.seconds).collect());
-        let by_work = |pairs: &[[Cost; 2]]| median(pairs.iter().map(|[apt, own]| own.worked / apt.worked).collect());
-        let row = Row::new(format!("{COUNT} packages by {what}")).figure("plan", own(&plans), "s", None);
+        let by_time = |pairs: &[[Cost; 2]]| {
+            median(pairs.iter().map(|[apt, own]| own.seconds / apt.seconds).collect())
+        };
+        let by_work = |pairs: &[[Cost; 2]]| {
+            median(pairs.iter().map(|[apt, own]| own.worked / apt.worked).collect())
+        };
+        let row =
+            Row::new(format!("{COUNT} packages by {what}")).figure("plan", own(&plans), "s", None);
         let row = row.figure("of apt's simulation", by_time(&plans), "x", Some(PLAN));
         let row = row.figure("plan by work", by_work(&plans), "x", Some(PLAN));
         // For a single task, ansible-core also calls apt only once.
         let check = (what != "one task").then_some(CHECK);
-        let row = row.figure("ansible-core, of plan", checked / own(&plans), "x", check).figure("apply", own(&applies), "s", None);
-        // An apply runs apt-get once for each task or item, so only one task can keep up with a single apt-get.
+        let row = row.figure("ansible-core, of plan", checked / own(&plans), "x", check).figure(
+            "apply",
+            own(&applies),
+            "s",
+            None,
+        );
+        // An apply runs apt-get once for each task or item, so only one task can keep up with a
+        // single apt-get.
         let apply = || (what == "one task").then_some(APPLY);
         let row = row.figure("of apt's", by_time(&applies), "x", apply());
         rows.push(row.figure("apply by work", by_work(&applies), "x", apply()));
@@ -104,7 +126,13 @@ pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failur
 
 /// Runs apt's command and engine's back to back, starting with index `first`, and resets the host
 /// after each.
-fn pair(hosts: &Hosts, (what, names): (&str, [&str; 2]), commands: [Command; 2], first: usize, home: &Path) -> Result<[Cost; 2], Failure> {
+fn pair(
+    hosts: &Hosts,
+    (what, names): (&str, [&str; 2]),
+    commands: [Command; 2],
+    first: usize,
+    home: &Path,
+) -> Result<[Cost; 2], Failure> {
     let mut costs = [Cost::default(); 2];
     let mut turns: Vec<_> = commands.into_iter().zip(names).zip(&mut costs).collect();
     turns.rotate_left(first);
@@ -131,8 +159,12 @@ fn run(hosts: &Hosts, mut command: Command, home: &Path) -> Result<Cost, Failure
     let (start, before) = (Instant::now(), hosts.worked());
     let output = command.env("HOME", home).stdin(Stdio::null()).output()?;
     if !output.status.success() {
-        let said = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
+        let said = String::from_utf8_lossy(&output.stdout).into_owned()
+            + &String::from_utf8_lossy(&output.stderr);
         return Err(format!("{command:?} failed:\n{said}").into());
     }
-    Ok(Cost { seconds: start.elapsed().as_secs_f64(), worked: (hosts.worked() - before).as_secs_f64() })
+    Ok(Cost {
+        seconds: start.elapsed().as_secs_f64(),
+        worked: (hosts.worked() - before).as_secs_f64(),
+    })
 }

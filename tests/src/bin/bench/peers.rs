@@ -25,7 +25,10 @@ pub(super) fn mitogen(programs: &Path) -> Result<Vec<(&'static str, String)>, Fa
     match said.status.success() {
         true => {
             let strategies = String::from_utf8_lossy(&said.stdout).trim().to_owned();
-            Ok(vec![("ANSIBLE_STRATEGY_PLUGINS", strategies), ("ANSIBLE_STRATEGY", "mitogen_linear".to_owned())])
+            Ok(vec![
+                ("ANSIBLE_STRATEGY_PLUGINS", strategies),
+                ("ANSIBLE_STRATEGY", "mitogen_linear".to_owned()),
+            ])
         }
         false => Err("mitogen cannot be installed from PyPI".into()),
     }

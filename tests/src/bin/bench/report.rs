@@ -34,7 +34,13 @@ impl Row {
         Row { what: what.into(), figures: Vec::new() }
     }
 
-    pub(super) fn figure(mut self, name: impl Into<String>, value: f64, unit: &'static str, goal: Option<Goal>) -> Row {
+    pub(super) fn figure(
+        mut self,
+        name: impl Into<String>,
+        value: f64,
+        unit: &'static str,
+        goal: Option<Goal>,
+    ) -> Row {
         self.figures.push(Figure { name: name.into(), value, unit, goal });
         self
     }
@@ -50,8 +56,14 @@ impl Figure {
     }
 
     fn text(&self) -> String {
-        let digits = if self.value.abs() < 10.0 { 2 } else { usize::from(self.value.abs() < 100.0) };
-        format!("{:.digits$}{}{}", self.value, if matches!(self.unit, "x" | "") { "" } else { " " }, self.unit)
+        let digits =
+            if self.value.abs() < 10.0 { 2 } else { usize::from(self.value.abs() < 100.0) };
+        format!(
+            "{:.digits$}{}{}",
+            self.value,
+            if matches!(self.unit, "x" | "") { "" } else { " " },
+            self.unit
+        )
     }
 }
 
@@ -94,19 +106,39 @@ pub(super) fn tell(rows: &[Row], json: Option<&Path>) -> Result<bool, Failure> {
     }
     let first = rows.iter().map(|row| row.what.len()).max().unwrap_or_default();
     let line = |what: &str, cells: Vec<String>| {
-        let cells: String = cells.iter().zip(&names).map(|(cell, name)| format!("  {cell:>width$}", width = name.len().max(9))).collect();
+        let cells: String = cells
+            .iter()
+            .zip(&names)
+            .map(|(cell, name)| format!("  {cell:>width$}", width = name.len().max(9)))
+            .collect();
         println!("{}", format!("{what:first$}{cells}").trim_end());
     };
     line("", names.iter().map(|&name| name.to_owned()).collect());
     for row in rows {
-        let cell = |name: &&str| row.figures.iter().find(|figure| figure.name == *name).map(Figure::text).unwrap_or_default();
+        let cell = |name: &&str| {
+            row.figures
+                .iter()
+                .find(|figure| figure.name == *name)
+                .map(Figure::text)
+                .unwrap_or_default()
+        };
         line(&row.what, names.iter().map(cell).collect());
     }
     let mut met = true;
-    for (row, figure) in rows.iter().flat_map(|row| row.figures.iter().map(move |figure| (row, figure))) {
-        if let (false, Some(Goal::AtLeast(wanted) | Goal::AtMost(wanted))) = (figure.is_as_wanted(), figure.goal) {
+    for (row, figure) in
+        rows.iter().flat_map(|row| row.figures.iter().map(move |figure| (row, figure)))
+    {
+        if let (false, Some(Goal::AtLeast(wanted) | Goal::AtMost(wanted))) =
+            (figure.is_as_wanted(), figure.goal)
+        {
             let side = if figure.value < wanted { "at least" } else { "at most" };
-            println!("not as wanted: {}, {}: {}, {side} {wanted}{}", row.what, figure.name, figure.text(), figure.unit);
+            println!(
+                "not as wanted: {}, {}: {}, {side} {wanted}{}",
+                row.what,
+                figure.name,
+                figure.text(),
+                figure.unit
+            );
             met = false;
         }
     }

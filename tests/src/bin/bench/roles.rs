@@ -14,7 +14,11 @@ use std::time::Instant;
 const PEERS: [(&str, f64); 2] = [("ansible-core", 20.0), ("mitogen", 5.0)];
 
 /// Times a plan and a second apply of each role.
-pub(super) fn measure(wanted: &[String], rounds: usize, programs: &Path) -> Result<Vec<Row>, Failure> {
+pub(super) fn measure(
+    wanted: &[String],
+    rounds: usize,
+    programs: &Path,
+) -> Result<Vec<Row>, Failure> {
     let hosts = Hosts::start_with(1, &["python3", "python3-apt"])?;
     let home = tempfile::tempdir()?;
     let strategies = mitogen(programs)?;
@@ -26,18 +30,29 @@ pub(super) fn measure(wanted: &[String], rounds: usize, programs: &Path) -> Resu
         let command = |program: &Path, words: &[&str]| {
             let mut command = Command::new(program);
             command.args(words).arg("-i").arg(hosts.folder().join("inventory.yaml")).arg(&playbook);
-            command.env("HOME", home.path()).envs(std::env::var_os("ENGINE_ROLES").map(|roles| ("ANSIBLE_ROLES_PATH", roles)));
-            command.env("ANSIBLE_PIPELINING", "True").env("ANSIBLE_PYTHON_INTERPRETER", "/usr/bin/python3").stdin(Stdio::null());
+            command
+                .env("HOME", home.path())
+                .envs(std::env::var_os("ENGINE_ROLES").map(|roles| ("ANSIBLE_ROLES_PATH", roles)));
+            command
+                .env("ANSIBLE_PIPELINING", "True")
+                .env("ANSIBLE_PYTHON_INTERPRETER", "/usr/bin/python3")
+                .stdin(Stdio::null());
             command
         };
         let (engine, core) = (built("engine"), programs.join("ansible-playbook"));
         seconds(command(&engine, &["apply", "--yes"]))?;
-        for (what, own, theirs) in [("plan", &["plan"][..], &["--check"][..]), ("second apply", &["apply", "--yes"], &[])] {
+        for (what, own, theirs) in
+            [("plan", &["plan"][..], &["--check"][..]), ("second apply", &["apply", "--yes"], &[])]
+        {
             let mut taken = [const { Vec::new() }; 3];
             for _ in 0..rounds {
                 let mut with_mitogen = command(&core, theirs);
                 with_mitogen.envs(strategies.iter().cloned());
-                let commands = [("engine", command(&engine, own)), (PEERS[0].0, command(&core, theirs)), (PEERS[1].0, with_mitogen)];
+                let commands = [
+                    ("engine", command(&engine, own)),
+                    (PEERS[0].0, command(&core, theirs)),
+                    (PEERS[1].0, with_mitogen),
+                ];
                 for ((program, command), taken) in commands.into_iter().zip(&mut taken) {
                     let time = seconds(command)?;
                     note(&format!("{name}, {what}"), program, time);
@@ -47,7 +62,12 @@ pub(super) fn measure(wanted: &[String], rounds: usize, programs: &Path) -> Resu
             let [engine, core, with_mitogen] = taken.map(median);
             let mut row = Row::new(format!("{name}, {what}")).figure("engine", engine, "s", None);
             for ((peer, goal), time) in PEERS.into_iter().zip([core, with_mitogen]) {
-                row = row.figure(peer, time, "s", None).figure(format!("{peer}, of engine"), time / engine, "x", Some(Goal::AtLeast(goal)));
+                row = row.figure(peer, time, "s", None).figure(
+                    format!("{peer}, of engine"),
+                    time / engine,
+                    "x",
+                    Some(Goal::AtLeast(goal)),
+                );
             }
             rows.push(row);
         }
@@ -60,7 +80,8 @@ fn seconds(mut command: Command) -> Result<f64, Failure> {
     let start = Instant::now();
     let output = command.output()?;
     if !output.status.success() {
-        let said = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
+        let said = String::from_utf8_lossy(&output.stdout).into_owned()
+            + &String::from_utf8_lossy(&output.stderr);
         return Err(format!("{command:?} failed:\n{said}").into());
     }
     Ok(start.elapsed().as_secs_f64())

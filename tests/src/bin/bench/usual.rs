@@ -24,8 +24,12 @@ const MAX_RATIO_TO_SSH: [(&str, f64); 2] = [(OWN, 0.3), ("engine, anew", 1.25)];
 
 /// The required speedup over each contender, for the first and second apply. The first is dominated
 /// by the work itself, which a dedicated script does no faster.
-const MIN_SPEEDUP: [(&str, [f64; 2]); 4] =
-    [("ansible-core", [10.0, 40.0]), ("mitogen", [3.0, 15.0]), ("pyinfra", [2.0, 4.0]), (BY_HAND, [0.8, 2.0])];
+const MIN_SPEEDUP: [(&str, [f64; 2]); 4] = [
+    ("ansible-core", [10.0, 40.0]),
+    ("mitogen", [3.0, 15.0]),
+    ("pyinfra", [2.0, 4.0]),
+    (BY_HAND, [0.8, 2.0]),
+];
 
 /// A tool being timed: its name and its command line, which runs in `benchmark/`.
 pub(super) struct Contender {
@@ -37,12 +41,21 @@ pub(super) struct Contender {
 }
 
 /// Applies the same work twice with each tool in turn, and reports the median over all rounds.
-pub(super) fn measure(count: usize, rounds: usize, against: &[String], programs: &Path) -> Result<Vec<Row>, Failure> {
+pub(super) fn measure(
+    count: usize,
+    rounds: usize,
+    against: &[String],
+    programs: &Path,
+) -> Result<Vec<Row>, Failure> {
     let hosts = Hosts::start_with(count, &PYTHON)?;
     let home = hosts.folder().join("home");
     std::fs::create_dir_all(&home)?;
     let mut contenders = contenders(&hosts, programs)?;
-    let asked = |name: &str| against.is_empty() || [OWN, BASELINE].contains(&name) || against.iter().any(|wanted| wanted == name);
+    let asked = |name: &str| {
+        against.is_empty()
+            || [OWN, BASELINE].contains(&name)
+            || against.iter().any(|wanted| wanted == name)
+    };
     contenders.retain(|contender| asked(contender.name));
     let mut costs = vec![[const { Vec::new() }; 2]; contenders.len()];
     for _ in 0..rounds {
@@ -55,23 +68,40 @@ pub(super) fn measure(count: usize, rounds: usize, against: &[String], programs:
             }
         }
     }
-    let medians: Vec<_> = costs.iter().map(|runs| runs.each_ref().map(|costs| Cost::median(costs))).collect();
+    let medians: Vec<_> =
+        costs.iter().map(|runs| runs.each_ref().map(|costs| Cost::median(costs))).collect();
     let seconds = |name: &str, run: usize| {
         let place = contenders.iter().position(|contender| contender.name == name);
         place.map_or(f64::NAN, |place| medians[place][run].seconds)
     };
     let row = |(contender, costs): (&Contender, &[Cost; 2])| {
         let name = contender.name;
-        let mut row = Row::new(name).figure("first", costs[0].seconds, "s", None).figure("again", costs[1].seconds, "s", None);
+        let mut row = Row::new(name).figure("first", costs[0].seconds, "s", None).figure(
+            "again",
+            costs[1].seconds,
+            "s",
+            None,
+        );
         for (run, title) in ["of ssh, first", "of ssh, again"].into_iter().enumerate() {
-            let goal = MAX_RATIO_TO_SSH.iter().find(|(of, _)| *of == name && run == 1).map(|(_, most)| Goal::AtMost(*most));
+            let goal = MAX_RATIO_TO_SSH
+                .iter()
+                .find(|(of, _)| *of == name && run == 1)
+                .map(|(_, most)| Goal::AtMost(*most));
             row = row.figure(title, costs[run].seconds / seconds(BASELINE, run), "x", goal);
         }
         for (run, title) in ["of engine, first", "of engine, again"].into_iter().enumerate() {
-            let goal = MIN_SPEEDUP.iter().find(|(of, _)| *of == name).map(|(_, goals)| Goal::AtLeast(goals[run]));
+            let goal = MIN_SPEEDUP
+                .iter()
+                .find(|(of, _)| *of == name)
+                .map(|(_, goals)| Goal::AtLeast(goals[run]));
             row = row.figure(title, costs[run].seconds / seconds(OWN, run), "x", goal);
         }
-        row.figure("work, first", costs[0].worked, "s", None).figure("work, again", costs[1].worked, "s", None)
+        row.figure("work, first", costs[0].worked, "s", None).figure(
+            "work, again",
+            costs[1].worked,
+            "s",
+            None,
+        )
     };
     Ok(contenders.iter().zip(&medians).map(row).collect())
 }
@@ -80,10 +110,23 @@ pub(super) fn measure(count: usize, rounds: usize, against: &[String], programs:
 /// reconnects.
 pub(super) fn engines(hosts: &Hosts, engine: &Path) -> [Contender; 2] {
     let inventory = hosts.folder().join("inventory.yaml");
-    let own = [&engine.to_string_lossy(), "apply", "--yes", "-i", &inventory.to_string_lossy(), "site.yaml"].map(str::to_owned);
+    let own = [
+        &engine.to_string_lossy(),
+        "apply",
+        "--yes",
+        "-i",
+        &inventory.to_string_lossy(),
+        "site.yaml",
+    ]
+    .map(str::to_owned);
     // Remove the control sockets to force new connections.
     let anew = ["sh", "-c", "rm -rf ~/.cache/engine/ssh; exec \"$@\"", "sh"].map(str::to_owned);
-    let contender = |name, line| Contender { name, line, env: Vec::new(), restless: |said| !said.contains("no changes") };
+    let contender = |name, line| Contender {
+        name,
+        line,
+        env: Vec::new(),
+        restless: |said| !said.contains("no changes"),
+    };
     [contender(OWN, own.to_vec()), contender("engine, anew", [&anew[..], &own].concat())]
 }
 
@@ -95,20 +138,36 @@ fn contenders(hosts: &Hosts, programs: &Path) -> Result<Vec<Contender>, Failure>
     let targets = hosts.folder().join("inventory.py");
     let data = format!("{{\"ssh_config_file\": \"{}\", \"ssh_user\": \"root\"}}", shown(&config));
     std::fs::write(&targets, format!("hosts = ([{}], {data})\n", addresses.join(", ")))?;
-    let line = |program: String, rest: &[&str]| [program].into_iter().chain(rest.iter().map(|&s| s.to_owned())).collect();
-    let ansible = || line(shown(&programs.join("ansible-playbook")), &["-f", "50", "-i", &shown(&inventory), "site.yaml"]);
-    let is_restless: fn(&str) -> bool = |said| said.matches("changed=").count() != said.matches("changed=0 ").count();
+    let line = |program: String, rest: &[&str]| {
+        [program].into_iter().chain(rest.iter().map(|&s| s.to_owned())).collect()
+    };
+    let ansible = || {
+        line(
+            shown(&programs.join("ansible-playbook")),
+            &["-f", "50", "-i", &shown(&inventory), "site.yaml"],
+        )
+    };
+    let is_restless: fn(&str) -> bool =
+        |said| said.matches("changed=").count() != said.matches("changed=0 ").count();
     // Runs one command on every host in parallel, over new connections.
     let each = |command: &str| {
         let last = hosts.count() - 1;
-        format!("for i in $(seq 0 {last}); do ssh -F {} -o ControlPath=none node-$i {command} || echo failed & done; wait", shown(&config))
+        format!(
+            "for i in $(seq 0 {last}); do ssh -F {} -o ControlPath=none node-$i {command} || echo failed & done; wait",
+            shown(&config)
+        )
     };
     let [own, anew] = engines(hosts, &built("engine"));
     Ok(vec![
         own,
         anew,
         // The lower bounds for anything over ssh and for this workload.
-        Contender { name: BASELINE, line: line("sh".into(), &["-c", &each("true")]), env: Vec::new(), restless: |said| !said.is_empty() },
+        Contender {
+            name: BASELINE,
+            line: line("sh".into(), &["-c", &each("true")]),
+            env: Vec::new(),
+            restless: |said| !said.is_empty(),
+        },
         Contender {
             name: BY_HAND,
             line: line("sh".into(), &["-c", &each("sh -s <by_hand.sh")]),
@@ -116,7 +175,12 @@ fn contenders(hosts: &Hosts, programs: &Path) -> Result<Vec<Contender>, Failure>
             restless: |said| !said.is_empty(),
         },
         Contender { name: "ansible-core", line: ansible(), env: Vec::new(), restless: is_restless },
-        Contender { name: "mitogen", line: ansible(), env: mitogen(programs)?, restless: is_restless },
+        Contender {
+            name: "mitogen",
+            line: ansible(),
+            env: mitogen(programs)?,
+            restless: is_restless,
+        },
         Contender {
             name: "pyinfra",
             line: line(shown(&programs.join("pyinfra")), &["-y", &shown(&targets), "deploy.py"]),
@@ -127,21 +191,38 @@ fn contenders(hosts: &Hosts, programs: &Path) -> Result<Vec<Contender>, Failure>
 }
 
 /// Times one run. If `again` is set, the run must change nothing.
-pub(super) fn time(contender: &Contender, hosts: &Hosts, home: &Path, again: bool) -> Result<Cost, Failure> {
+pub(super) fn time(
+    contender: &Contender,
+    hosts: &Hosts,
+    home: &Path,
+    again: bool,
+) -> Result<Cost, Failure> {
     let mut command = hosts.counted(&contender.line[0]);
-    command.args(&contender.line[1..]).current_dir(repository().join("tests/benchmark")).env("HOME", home).stdin(Stdio::null());
+    command
+        .args(&contender.line[1..])
+        .current_dir(repository().join("tests/benchmark"))
+        .env("HOME", home)
+        .stdin(Stdio::null());
     command.env("ANSIBLE_PIPELINING", "True").env("ANSIBLE_PYTHON_INTERPRETER", "/usr/bin/python3");
     command.envs(contender.env.iter().map(|(name, value)| (name, value)));
     let (start, before) = (Instant::now(), hosts.worked());
     let output = command.output()?;
-    let cost = Cost { seconds: start.elapsed().as_secs_f64(), worked: hosts.worked().saturating_sub(before).as_secs_f64() };
-    let said = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
+    let cost = Cost {
+        seconds: start.elapsed().as_secs_f64(),
+        worked: hosts.worked().saturating_sub(before).as_secs_f64(),
+    };
+    let said = String::from_utf8_lossy(&output.stdout).into_owned()
+        + &String::from_utf8_lossy(&output.stderr);
     if !output.status.success() {
         return Err(format!("{} failed:\n{said}", contender.name).into());
     }
     // A tool that is fast because it left work undone must not pass.
     if again && (contender.restless)(&said) {
-        return Err(format!("{} still changes something when it runs again:\n{said}", contender.name).into());
+        return Err(format!(
+            "{} still changes something when it runs again:\n{said}",
+            contender.name
+        )
+        .into());
     }
     Ok(cost)
 }

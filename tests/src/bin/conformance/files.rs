@@ -19,8 +19,16 @@ const DEBIAN_VARS: [(&str, &str); 1] = [(
 )];
 
 /// The other command names under which engine is installed on the hosts.
-const PROGRAMS: [&str; 8] =
-    ["ansible", "ansible-config", "ansible-console", "ansible-doc", "ansible-galaxy", "ansible-inventory", "ansible-pull", "ansible-vault"];
+const PROGRAMS: [&str; 8] = [
+    "ansible",
+    "ansible-config",
+    "ansible-console",
+    "ansible-doc",
+    "ansible-galaxy",
+    "ansible-inventory",
+    "ansible-pull",
+    "ansible-vault",
+];
 
 /// The variables set by ansible-test that the targets use.
 const ENVIRONMENT: &str =
@@ -31,8 +39,7 @@ ANSIBLE_TEST_PYTHON_INTERPRETER=/usr/bin/python3 ANSIBLE_TEST_PYTHON_VERSION=3.1
 INVENTORY_PATH=/conf/test/integration/inventory LANG=C.UTF-8 TERM=dumb PAGER=cat HOME=/root USER=root LOGNAME=root SHELL=/bin/bash
 export PATH=/conf/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-const INVENTORY: &str =
-    "[testgroup]\ntesthost ansible_connection=local ansible_pipelining=yes ansible_python_interpreter=/usr/bin/python3\n";
+const INVENTORY: &str = "[testgroup]\ntesthost ansible_connection=local ansible_pipelining=yes ansible_python_interpreter=/usr/bin/python3\n";
 
 /// The unpacked source distributions.
 pub(crate) struct Sources {
@@ -43,7 +50,9 @@ pub(crate) struct Sources {
 impl Sources {
     /// Downloads any that are not cached. Returns `None` if they are unavailable.
     pub(crate) fn fetch() -> Result<Option<Sources>, Failure> {
-        Ok(source(CORE)?.zip(source(COLLECTIONS)?).map(|(core, collections)| Sources { core, collections }))
+        Ok(source(CORE)?
+            .zip(source(COLLECTIONS)?)
+            .map(|(core, collections)| Sources { core, collections }))
     }
 }
 
@@ -58,7 +67,8 @@ pub(crate) struct Layers {
 impl Layers {
     /// If `far` is set, engine treats its host as a remote machine.
     pub(crate) fn new(sources: Sources, far: bool) -> Result<Layers, Failure> {
-        let folder = tempfile::Builder::new().prefix("layers-").tempdir_in(cache().join("conformance"))?;
+        let folder =
+            tempfile::Builder::new().prefix("layers-").tempdir_in(cache().join("conformance"))?;
         Ok(Layers { sources, far, folder: Mutex::new(folder) })
     }
 
@@ -67,9 +77,12 @@ impl Layers {
         let folder = self.folder.lock().unwrap_or_else(PoisonError::into_inner);
         let (name, source) = match collection {
             None => ("core".to_owned(), self.sources.core.join("test/integration")),
-            Some((space, name)) => {
-                (format!("{space}.{name}"), self.sources.collections.join(format!("ansible_collections/{space}/{name}/tests/integration")))
-            }
+            Some((space, name)) => (
+                format!("{space}.{name}"),
+                self.sources
+                    .collections
+                    .join(format!("ansible_collections/{space}/{name}/tests/integration")),
+            ),
         };
         let layer = folder.path().join(name);
         if !layer.exists() {
@@ -90,14 +103,21 @@ fn source(distribution: &str) -> Result<Option<PathBuf>, Failure> {
     std::fs::create_dir_all(&folder)?;
     eprintln!("fetching {distribution}, once");
     let archive = folder.join("source.tar.gz");
-    let fetched = Command::new("python3").args(["-c", include_str!("fetch.py"), distribution]).arg(&archive).status();
+    let fetched = Command::new("python3")
+        .args(["-c", include_str!("fetch.py"), distribution])
+        .arg(&archive)
+        .status();
     if !fetched.is_ok_and(|status| status.success()) {
         return Ok(None);
     }
     let new = folder.join("new");
     std::fs::create_dir_all(&new)?;
     let mut tar = Command::new("tar");
-    tar.arg("-xzf").arg(&archive).arg("-C").arg(&new).args(["--strip-components=1", "--wildcards", "*/integration/targets"]);
+    tar.arg("-xzf").arg(&archive).arg("-C").arg(&new).args([
+        "--strip-components=1",
+        "--wildcards",
+        "*/integration/targets",
+    ]);
     // Collection targets read their pip constraints from this directory.
     tar.args((distribution == COLLECTIONS).then_some("*/tests/utils"));
     if !tar.status()?.success() {
@@ -113,17 +133,24 @@ fn populate_conf(conf: &Path, source: &Path, far: bool) -> Result<(), Failure> {
     std::fs::create_dir_all(conf.join("bin"))?;
     // Some targets expect these directory names in the program's output.
     std::fs::create_dir_all(conf.join("test"))?;
-    let copied = Command::new("cp").arg("-a").arg(source).arg(conf.join("test/integration")).status()?;
+    let copied =
+        Command::new("cp").arg("-a").arg(source).arg(conf.join("test/integration")).status()?;
     if !copied.success() {
         return Err("the targets cannot be copied".into());
     }
-    if let Some(utils) = source.parent().map(|tests| tests.join("utils")).filter(|utils| utils.exists())
+    if let Some(utils) =
+        source.parent().map(|tests| tests.join("utils")).filter(|utils| utils.exists())
         && !Command::new("cp").arg("-a").arg(utils).arg(conf.join("test/utils")).status()?.success()
     {
         return Err("the targets' constraints cannot be copied".into());
     }
-    let environment = format!("{ENVIRONMENT}{}", if far { "\nexport ENGINE_ASSUME_FAR=1" } else { "" });
-    for (path, text) in [("env", environment.as_str()), ("ansible.cfg", ""), ("test/integration/inventory", INVENTORY)] {
+    let environment =
+        format!("{ENVIRONMENT}{}", if far { "\nexport ENGINE_ASSUME_FAR=1" } else { "" });
+    for (path, text) in [
+        ("env", environment.as_str()),
+        ("ansible.cfg", ""),
+        ("test/integration/inventory", INVENTORY),
+    ] {
         std::fs::write(conf.join(path), text)?;
     }
     for (path, text) in DEBIAN_VARS {

@@ -16,7 +16,14 @@ impl Target {
             None => (line, Expected::Passes),
             Some((target, rest)) => {
                 let (kind, why) = rest.trim().split_once(": ").unwrap_or((rest.trim(), ""));
-                (target, if kind == "fails" { Expected::Fails(why.into()) } else { Expected::LeftOut(why.into()) })
+                (
+                    target,
+                    if kind == "fails" {
+                        Expected::Fails(why.into())
+                    } else {
+                        Expected::LeftOut(why.into())
+                    },
+                )
             }
         };
         let mut words = target.split('+').map(str::to_owned);
@@ -50,7 +57,11 @@ pub(crate) enum Expected {
 
 /// Parses the target list.
 pub(crate) fn listed(text: &str) -> Vec<Target> {
-    text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')).map(Target::read).collect()
+    text.lines()
+        .map(str::trim)
+        .filter(|line| !line.is_empty() && !line.starts_with('#'))
+        .map(Target::read)
+        .collect()
 }
 
 /// A shard of the list: one in `every` targets, starting at the zero-based index `first`.
@@ -63,9 +74,13 @@ pub(crate) struct Part {
 impl Part {
     /// Parses a shard such as `2/4`: every fourth target, starting with the second.
     pub(crate) fn read(text: &str) -> Result<Part, String> {
-        let numbers = text.split_once('/').and_then(|(part, parts)| Some((part.parse::<usize>().ok()?, parts.parse::<usize>().ok()?)));
+        let numbers = text.split_once('/').and_then(|(part, parts)| {
+            Some((part.parse::<usize>().ok()?, parts.parse::<usize>().ok()?))
+        });
         match numbers {
-            Some((part, every)) if (1..=every).contains(&part) => Ok(Part { first: part - 1, every }),
+            Some((part, every)) if (1..=every).contains(&part) => {
+                Ok(Part { first: part - 1, every })
+            }
             _ => Err("not a part of a whole, such as 2/4".into()),
         }
     }

@@ -89,8 +89,8 @@ const CANARIES: [(&str, &str, bool); 5] = [
 struct Cli {
     /// Targets to run, in the syntax of the target list [default: the listed targets]
     ///
-    /// Any target in the source distributions can be named. For a collection target, append the extra Debian packages that its host needs:
-    /// `community.general.ufw+ufw+iptables`.
+    /// Any target in the source distributions can be named. For a collection target, append the
+    /// extra Debian packages that its host needs: `community.general.ufw+ufw+iptables`.
     targets: Vec<String>,
     /// Show the end of each failing target's output
     #[arg(long)]
@@ -98,14 +98,17 @@ struct Cli {
     /// Continue after failures and list every failed assertion
     #[arg(long)]
     all: bool,
-    /// Run Ansible instead of engine, to find the parts of a collection target that cannot work on these hosts
+    /// Run Ansible instead of engine, to find the parts of a collection target that cannot work on
+    /// these hosts
     #[arg(long)]
     peer: bool,
-    /// Treat hosts as remote machines: tasks are pipelined, so a task that reads a file just written on its host fails
+    /// Treat hosts as remote machines: tasks are pipelined, so a task that reads a file just
+    /// written on its host fails
     #[arg(long)]
     far: bool,
-    /// Minimum percentage of targets that must have their listed result. Only unexpected passes are tolerated, because some machines
-    /// allow targets to do more; an unexpected failure always fails the run
+    /// Minimum percentage of targets that must have their listed result. Only unexpected passes are
+    /// tolerated, because some machines allow targets to do more; an unexpected failure always
+    /// fails the run
     #[arg(long, default_value_t = 100)]
     at_least: usize,
     /// Start no more targets after this many minutes, and report how many were skipped
@@ -126,12 +129,16 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
     let named = |name: &String| {
         let asked = Target::read(name);
         let listed = list.iter().find(|target| target.name == asked.name);
-        let mut target = listed.cloned().unwrap_or(Target { expected: Expected::Unlisted, ..asked.clone() });
+        let mut target =
+            listed.cloned().unwrap_or(Target { expected: Expected::Unlisted, ..asked.clone() });
         target.packages.extend(asked.packages);
         target
     };
     let (mut run, left): (Vec<Target>, Vec<Target>) = match cli.targets.is_empty() {
-        true => list.iter().cloned().partition(|target| !matches!(target.expected, Expected::LeftOut(_))),
+        true => list
+            .iter()
+            .cloned()
+            .partition(|target| !matches!(target.expected, Expected::LeftOut(_))),
         false => (cli.targets.iter().map(named).collect(), Vec::new()),
     };
     if let Some(part) = cli.part {
@@ -156,10 +163,17 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
     let worker = || -> Result<(), String> {
         let mut standing: Option<(&Target, Hosts)> = None;
         loop {
-            if cli.minutes.is_some_and(|minutes| start.elapsed() > Duration::from_secs(minutes * 60)) {
+            if cli
+                .minutes
+                .is_some_and(|minutes| start.elapsed() > Duration::from_secs(minutes * 60))
+            {
                 return Ok(());
             }
-            let Some(target) = work.lock().unwrap_or_else(std::sync::PoisonError::into_inner).next() else { return Ok(()) };
+            let Some(target) =
+                work.lock().unwrap_or_else(std::sync::PoisonError::into_inner).next()
+            else {
+                return Ok(());
+            };
             let host = match standing.take() {
                 Some((last, host)) if last.kind() == target.kind() => {
                     reset_host(&host)?;
@@ -186,13 +200,18 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
                 result = once()?;
             }
             let as_listed = report_result(target, &result, cli.show);
-            results.lock().unwrap_or_else(std::sync::PoisonError::into_inner).push(Verdict { passed: result.passed, as_listed });
+            results
+                .lock()
+                .unwrap_or_else(std::sync::PoisonError::into_inner)
+                .push(Verdict { passed: result.passed, as_listed });
             standing = Some((target, host));
         }
     };
     std::thread::scope(|scope| {
         let workers: Vec<_> = (0..2).map(|_| scope.spawn(worker)).collect();
-        workers.into_iter().try_for_each(|w| w.join().unwrap_or_else(|_| Err("a worker broke off".into())))
+        workers
+            .into_iter()
+            .try_for_each(|w| w.join().unwrap_or_else(|_| Err("a worker broke off".into())))
     })?;
     let late = work.into_inner().unwrap_or_default().count();
     if late > 0 {
@@ -221,10 +240,12 @@ struct Verdict {
     as_listed: bool,
 }
 
-/// Returns true if no target failed unexpectedly, and at least `minimum_percent` of them have their listed result.
+/// Returns true if no target failed unexpectedly, and at least `minimum_percent` of them have their
+/// listed result.
 fn is_success(verdicts: &[Verdict], minimum_percent: usize) -> bool {
     let as_listed = verdicts.iter().filter(|verdict| verdict.as_listed).count();
-    verdicts.iter().all(|verdict| verdict.passed || verdict.as_listed) && as_listed * 100 >= verdicts.len() * minimum_percent.min(100)
+    verdicts.iter().all(|verdict| verdict.passed || verdict.as_listed)
+        && as_listed * 100 >= verdicts.len() * minimum_percent.min(100)
 }
 
 /// Starts a host for a target.
@@ -243,7 +264,10 @@ fn reset_host(host: &Hosts) -> Result<(), String> {
         match host.reset() {
             Err(error) if attempts < 3 => {
                 attempts += 1;
-                eprintln!("again, since a host did not start: {}", error.to_string().lines().next().unwrap_or_default());
+                eprintln!(
+                    "again, since a host did not start: {}",
+                    error.to_string().lines().next().unwrap_or_default()
+                );
                 std::thread::sleep(Duration::from_secs(20));
             }
             done => return done.map_err(|e| e.to_string()),
@@ -255,8 +279,12 @@ fn reset_host(host: &Hosts) -> Result<(), String> {
 fn report_result(target: &Target, result: &Outcome, show: bool) -> bool {
     let (word, right) = match (result.passed, &target.expected) {
         (true, Expected::Passes) => ("passes".to_string(), true),
-        (true, Expected::Unlisted | Expected::LeftOut(_)) => ("passes (not listed as run)".to_string(), true),
-        (true, Expected::Fails(_)) => ("passes, though it is listed to fail: mend the list".to_string(), false),
+        (true, Expected::Unlisted | Expected::LeftOut(_)) => {
+            ("passes (not listed as run)".to_string(), true)
+        }
+        (true, Expected::Fails(_)) => {
+            ("passes, though it is listed to fail: mend the list".to_string(), false)
+        }
         (false, Expected::Fails(why)) => (format!("fails as expected: {why}"), true),
         (false, _) => (format!("FAILS: {}", result.stopped), false),
     };
@@ -273,7 +301,10 @@ fn report_result(target: &Target, result: &Outcome, show: bool) -> bool {
 fn check_canaries(host: &Hosts) -> Result<(), Failure> {
     let conf = host.root(0).join("conf");
     for (name, task, good) in CANARIES {
-        std::fs::write(conf.join("canary.yml"), format!("- hosts: testhost\n  gather_facts: false\n  tasks:\n    - {task}\n"))?;
+        std::fs::write(
+            conf.join("canary.yml"),
+            format!("- hosts: testhost\n  gather_facts: false\n  tasks:\n    - {task}\n"),
+        )?;
         let status = host.run(0, ". /conf/env; cd /conf/test/integration; ansible-playbook -i inventory /conf/canary.yml")?.status;
         if status.success() != good {
             return Err(format!("the canary `{name}` ends with {status}").into());
@@ -315,7 +346,9 @@ fn attempt(host: &Hosts, target: &Target, cli: &Cli) -> Result<Outcome, Failure>
         )
     } else {
         let facts = !aliases.lines().any(|line| line.trim() == "gather_facts/no");
-        let own = collection.map(|(namespace, collection)| format!("{namespace}.{collection}")).unwrap_or_default();
+        let own = collection
+            .map(|(namespace, collection)| format!("{namespace}.{collection}"))
+            .unwrap_or_default();
         let play = format!(
             "- hosts: testhost\n  collections: [{own}]\n  gather_facts: {facts}\n  ignore_errors: {all}\n  vars: {{output_dir: /conf/out}}\n  roles: [{name}]\n  post_tasks:\n    - command: touch /conf/done\n"
         );
@@ -331,10 +364,13 @@ fn attempt(host: &Hosts, target: &Target, cli: &Cli) -> Result<Outcome, Failure>
             }
             None => "/conf/test/integration".to_owned(),
         };
-        format!("cd {place} && timeout {TIMEOUT_SECONDS} ansible-playbook -i inventory {place}/conformance.yml")
+        format!(
+            "cd {place} && timeout {TIMEOUT_SECONDS} ansible-playbook -i inventory {place}/conformance.yml"
+        )
     };
     let began = Instant::now();
-    // Hosts have no network, so `pip install` can only confirm the packages that the list has put there.
+    // Hosts have no network, so `pip install` can only confirm the packages that the list has put
+    // there.
     let has_pip = target.packages.iter().any(|package| package == "python3-pip");
     let pip = if has_pip { "export PIP_NO_INDEX=1 PIP_BREAK_SYSTEM_PACKAGES=1; " } else { "" };
     let output = host.run(0, &format!(". /conf/env; {pip}{{ {line}; }} 2>&1"))?;
@@ -343,7 +379,10 @@ fn attempt(host: &Hosts, target: &Target, cli: &Cli) -> Result<Outcome, Failure>
     let broken = if all { broken(&lines) } else { Vec::new() };
     let passed = output.status.success() && conf.join("done").exists() && broken.is_empty();
     let at = failed_at(&lines).unwrap_or(lines.len().saturating_sub(1));
-    let task = lines[..at].iter().rev().find(|line| line.starts_with("TASK [") || line.starts_with("RUNNING HANDLER ["));
+    let task = lines[..at]
+        .iter()
+        .rev()
+        .find(|line| line.starts_with("TASK [") || line.starts_with("RUNNING HANDLER ["));
     let cut: String = lines.get(at).unwrap_or(&"").chars().take(200).collect();
     Ok(Outcome {
         passed,
@@ -362,8 +401,15 @@ fn broken(lines: &[&str]) -> Vec<String> {
         if let Some(place) = line.strip_prefix("Origin: ") {
             origin = place;
         } else if let Some((_, assertion)) = line.split_once("\"assertion\": ") {
-            let assertion = assertion.split("\", \"changed\"").next().unwrap_or_default().trim_matches([',', '"']);
-            all.push(format!("{}: {assertion}", origin.trim_start_matches("/conf/test/integration/roles/")));
+            let assertion = assertion
+                .split("\", \"changed\"")
+                .next()
+                .unwrap_or_default()
+                .trim_matches([',', '"']);
+            all.push(format!(
+                "{}: {assertion}",
+                origin.trim_start_matches("/conf/test/integration/roles/")
+            ));
         }
     }
     all
@@ -371,9 +417,20 @@ fn broken(lines: &[&str]) -> Vec<String> {
 
 /// Returns the line of the first failure that, judging by the output, was not ignored or rescued.
 fn failed_at(lines: &[&str]) -> Option<usize> {
-    let fails = |line: &&str| ["fatal:", "failed:", "error:", "ERROR"].iter().any(|start| line.starts_with(start));
-    let ends = |line: &&str| line.starts_with("TASK [") || line.starts_with("RUNNING HANDLER [") || line.starts_with("PLAY ");
-    let ignored = |at: usize| lines[at..].iter().take_while(|line| !ends(line)).any(|line| line.starts_with("...ignoring"));
+    let fails = |line: &&str| {
+        ["fatal:", "failed:", "error:", "ERROR"].iter().any(|start| line.starts_with(start))
+    };
+    let ends = |line: &&str| {
+        line.starts_with("TASK [")
+            || line.starts_with("RUNNING HANDLER [")
+            || line.starts_with("PLAY ")
+    };
+    let ignored = |at: usize| {
+        lines[at..]
+            .iter()
+            .take_while(|line| !ends(line))
+            .any(|line| line.starts_with("...ignoring"))
+    };
     (0..lines.len()).find(|at| fails(&lines[*at]) && !ignored(*at))
 }
 
@@ -384,7 +441,8 @@ mod checks {
     #[test]
     fn an_unexpected_failure_is_never_tolerated() {
         let with_one = |passed: bool| {
-            let mut verdicts: Vec<Verdict> = (0..99).map(|_| Verdict { passed: true, as_listed: true }).collect();
+            let mut verdicts: Vec<Verdict> =
+                (0..99).map(|_| Verdict { passed: true, as_listed: true }).collect();
             verdicts.push(Verdict { passed, as_listed: false });
             verdicts
         };
@@ -395,8 +453,15 @@ mod checks {
 
     #[test]
     fn what_is_ignored_is_no_failure() {
-        let lines =
-            ["TASK [a] ***", "fatal: [h]: FAILED! => {", "}", "...ignoring", "TASK [b] ***", "failed: [h] (item=1)", "fatal: [h]: x"];
+        let lines = [
+            "TASK [a] ***",
+            "fatal: [h]: FAILED! => {",
+            "}",
+            "...ignoring",
+            "TASK [b] ***",
+            "failed: [h] (item=1)",
+            "fatal: [h]: x",
+        ];
         assert_eq!(failed_at(&lines), Some(5));
         assert_eq!(failed_at(&lines[..5]), None);
     }

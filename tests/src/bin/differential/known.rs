@@ -64,7 +64,10 @@ impl Known {
             (place.failing || !d.failing)
                 && (d.only.is_none() || d.only == place.only)
                 && d.case.is_none_or(|n| n == place.case)
-                && d.table.as_ref().or(d.case.and(Some(&d.module))).is_none_or(|table| matches(table, place.table))
+                && d.table
+                    .as_ref()
+                    .or(d.case.and(Some(&d.module)))
+                    .is_none_or(|table| matches(table, place.table))
                 && matches(&d.module, place.module)
                 && d.keys.iter().any(|pattern| matches(pattern, place.key))
         };
@@ -76,7 +79,10 @@ impl Known {
 
     /// Lists the entries that matched no difference.
     pub(crate) fn unused(&self) -> impl Iterator<Item = String> {
-        self.0.iter().filter(|d| !d.used).map(|d| format!("{} {}: {}", d.module, d.keys.join(" "), d.reason))
+        self.0
+            .iter()
+            .filter(|d| !d.used)
+            .map(|d| format!("{} {}: {}", d.module, d.keys.join(" "), d.reason))
     }
 }
 
@@ -86,7 +92,9 @@ fn matches(pattern: &str, text: &str) -> bool {
         None => pattern == text,
         Some((start, rest)) => {
             let Some(left) = text.strip_prefix(start) else { return false };
-            (0..=left.len()).filter(|at| left.is_char_boundary(*at)).any(|at| matches(rest, &left[at..]))
+            (0..=left.len())
+                .filter(|at| left.is_char_boundary(*at))
+                .any(|at| matches(rest, &left[at..]))
         }
     }
 }
@@ -97,8 +105,13 @@ mod tests {
 
     #[test]
     fn patterns_match_parts() {
-        let cases =
-            [("*.atime", "first.stat.atime", true), ("first.*", "first", false), ("a", "a", true), ("*", "", true), ("a*c*", "abcd", true)];
+        let cases = [
+            ("*.atime", "first.stat.atime", true),
+            ("first.*", "first", false),
+            ("a", "a", true),
+            ("*", "", true),
+            ("a*c*", "abcd", true),
+        ];
         for (pattern, text, expected) in cases {
             assert_eq!(matches(pattern, text), expected, "{pattern} {text}");
         }

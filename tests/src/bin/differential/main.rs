@@ -46,12 +46,14 @@ const ROLES: [&str; 2] = ["python3", "python3-apt"];
 
 /// Paths excluded from the comparison: each program's own files, and crontabs, whose header
 /// contains the installation time.
-const OWN: [&str; 6] = ["/.ansible", "/.cache", "/.local", "/.rpmdb", "/var/lib/engine", "/var/spool/cron/crontabs/"];
+const OWN: [&str; 6] =
+    ["/.ansible", "/.cache", "/.local", "/.rpmdb", "/var/lib/engine", "/var/spool/cron/crontabs/"];
 
 /// Run the same tasks with ansible-core and engine, and compare the results.
 #[derive(Parser)]
 struct Cli {
-    /// Name prefixes of playbooks in `tests/differential` and tables in `tests/differential/modules` [default: all]
+    /// Name prefixes of playbooks in `tests/differential` and tables in
+    /// `tests/differential/modules` [default: all]
     names: Vec<String>,
     /// Run ansible-core again even if its results for a table are cached
     #[arg(long)]
@@ -85,14 +87,25 @@ fn run(cli: &Cli) -> Result<usize, Failure> {
     for table in &tables {
         let own = match table.packages.is_empty() {
             true => None,
-            false => Some(Hosts::start_with_sets(2, &[&PACKAGES, &table.packages.iter().map(String::as_str).collect::<Vec<_>>()])?),
+            false => Some(Hosts::start_with_sets(
+                2,
+                &[&PACKAGES, &table.packages.iter().map(String::as_str).collect::<Vec<_>>()],
+            )?),
         };
         let found = modules::compare(own.as_ref().unwrap_or(&hosts), table, &mut known, cli.fresh)?;
         different += usize::from(!found.lines.is_empty());
         cases += table.cases.len();
-        print_result(&table.name, &found.lines, &format!(" ({} cases, {} values)", table.cases.len(), found.values));
+        print_result(
+            &table.name,
+            &found.lines,
+            &format!(" ({} cases, {} values)", table.cases.len(), found.values),
+        );
     }
-    println!("{} playbooks and {} tables with {cases} cases: {different} differ", playbooks.len(), tables.len());
+    println!(
+        "{} playbooks and {} tables with {cases} cases: {different} differ",
+        playbooks.len(),
+        tables.len()
+    );
     if cli.names.is_empty() {
         for stale in known.unused() {
             println!("no longer different: {stale}");

@@ -36,7 +36,12 @@ pub(crate) struct Found {
 }
 
 /// Compares both programs' results for a table.
-pub(crate) fn compare(hosts: &Hosts, table: &Table, known: &mut Known, fresh: bool) -> Result<Found, Failure> {
+pub(crate) fn compare(
+    hosts: &Hosts,
+    table: &Table,
+    known: &mut Known,
+    fresh: bool,
+) -> Result<Found, Failure> {
     let playbook = hosts.folder().join(format!("{}.json", table.name));
     std::fs::write(&playbook, table.playbook(ANSWERS))?;
     for folder in ["files", "templates"] {
@@ -52,7 +57,12 @@ pub(crate) fn compare(hosts: &Hosts, table: &Table, known: &mut Known, fresh: bo
         _ => {
             let answers = match run_table(By::Ansible, hosts, table, &playbook)? {
                 Ok(answers) => answers,
-                Err(said) => return Ok(Found { lines: vec![format!("  ansible-core cannot run the table:\n{said}")], values: 0 }),
+                Err(said) => {
+                    return Ok(Found {
+                        lines: vec![format!("  ansible-core cannot run the table:\n{said}")],
+                        values: 0,
+                    });
+                }
             };
             std::fs::create_dir_all(cache().join("answers"))?;
             std::fs::write(&record, serde_json::to_vec(&answers)?)?;
@@ -61,13 +71,22 @@ pub(crate) fn compare(hosts: &Hosts, table: &Table, known: &mut Known, fresh: bo
     };
     let engine = match run_table(By::Engine, hosts, table, &playbook)? {
         Ok(answers) => answers,
-        Err(said) => return Ok(Found { lines: vec![format!("  engine cannot run the table:\n{said}")], values: 0 }),
+        Err(said) => {
+            return Ok(Found {
+                lines: vec![format!("  engine cannot run the table:\n{said}")],
+                values: 0,
+            });
+        }
     };
     let mut found = Found { lines: Vec::new(), values: 0 };
     for (number, case) in table.cases.iter().enumerate() {
         let mut lines = Vec::new();
-        let answered = |answers: &Answers, run: &str| answers.cases[number].get(run).cloned().unwrap_or_default();
-        let fail = |run: &str| [&ansible, &engine].iter().all(|answers| answered(answers, run)["failed"] == true);
+        let answered = |answers: &Answers, run: &str| {
+            answers.cases[number].get(run).cloned().unwrap_or_default()
+        };
+        let fail = |run: &str| {
+            [&ansible, &engine].iter().all(|answers| answered(answers, run)["failed"] == true)
+        };
         for run in table.runs().iter().chain([&HOST]) {
             let (theirs, ours) = (answered(&ansible, run), answered(&engine, run));
             let failing = fail(run) || *run == "check" && fail("first");
@@ -79,7 +98,14 @@ pub(crate) fn compare(hosts: &Hosts, table: &Table, known: &mut Known, fresh: bo
             let (theirs, ours) = (flat(theirs), flat(ours));
             found.values += theirs.len();
             lines.extend(differing(&theirs, &ours, |key, only| {
-                known.explains(&Place { table: &table.name, module: &case.module, case: number, key, failing, only })
+                known.explains(&Place {
+                    table: &table.name,
+                    module: &case.module,
+                    case: number,
+                    key,
+                    failing,
+                    only,
+                })
             }));
         }
         if !lines.is_empty() {
@@ -87,11 +113,23 @@ pub(crate) fn compare(hosts: &Hosts, table: &Table, known: &mut Known, fresh: bo
             found.lines.extend(lines);
         }
     }
-    let only = |these: &[String], those: &[String]| these.iter().filter(|l| !those.contains(l)).cloned().collect::<Vec<_>>();
-    for (who, lines) in [("ansible-core", only(&ansible.changes, &engine.changes)), ("engine", only(&engine.changes, &ansible.changes))] {
+    let only = |these: &[String], those: &[String]| {
+        these.iter().filter(|l| !those.contains(l)).cloned().collect::<Vec<_>>()
+    };
+    for (who, lines) in [
+        ("ansible-core", only(&ansible.changes, &engine.changes)),
+        ("engine", only(&engine.changes, &ansible.changes)),
+    ] {
         let unexplained = lines.into_iter().filter(|line| {
             let key = format!("after.{line}");
-            !known.explains(&Place { table: &table.name, module: &table.name, case: 0, key: &key, failing: false, only: None })
+            !known.explains(&Place {
+                table: &table.name,
+                module: &table.name,
+                case: 0,
+                key: &key,
+                failing: false,
+                only: None,
+            })
         });
         found.lines.extend(unexplained.map(|line| format!("  after all, {who}: {line}")));
     }
@@ -99,10 +137,19 @@ pub(crate) fn compare(hosts: &Hosts, table: &Table, known: &mut Known, fresh: bo
 }
 
 /// Runs a table. Returns its results, or the program's output if the run did not finish.
-fn run_table(by: By, hosts: &Hosts, table: &Table, playbook: &Path) -> Result<Result<Answers, String>, Failure> {
+fn run_table(
+    by: By,
+    hosts: &Hosts,
+    table: &Table,
+    playbook: &Path,
+) -> Result<Result<Answers, String>, Failure> {
     let host = by.host();
     let files = repository().join("tests/differential/modules/files");
-    let copied = Command::new("cp").arg("-rT").arg(files).arg(hosts.root(host).join("root/files")).status()?;
+    let copied = Command::new("cp")
+        .arg("-rT")
+        .arg(files)
+        .arg(hosts.root(host).join("root/files"))
+        .status()?;
     if !copied.success() {
         return Err("the tables' files cannot be copied".into());
     }
@@ -110,7 +157,8 @@ fn run_table(by: By, hosts: &Hosts, table: &Table, playbook: &Path) -> Result<Re
     // tables.
     hosts.sh(host, "mkdir -p /root/.cache; systemctl disable -q --now firewalld ufw supervisor 2>/dev/null; true");
     if !table.once.is_empty() {
-        let output = hosts.run(host, &format!("exec 2>&1; set -e; cd /root/files\n{}", table.once))?;
+        let output =
+            hosts.run(host, &format!("exec 2>&1; set -e; cd /root/files\n{}", table.once))?;
         if !output.status.success() {
             return Ok(Err(format!("`once` fails: {}", String::from_utf8_lossy(&output.stdout))));
         }
@@ -118,15 +166,21 @@ fn run_table(by: By, hosts: &Hosts, table: &Table, playbook: &Path) -> Result<Re
     let without: Vec<&str> = table.without.iter().map(String::as_str).collect();
     let before = State::of(hosts, host, &without).lasting();
     let (_, said) = apply(by, hosts, playbook)?;
-    let Ok(text) = std::fs::read(hosts.root(host).join(ANSWERS.trim_start_matches('/'))) else { return Ok(Err(said)) };
+    let Ok(text) = std::fs::read(hosts.root(host).join(ANSWERS.trim_start_matches('/'))) else {
+        return Ok(Err(said));
+    };
     let mut changes = before.changes(&State::of(hosts, host, &without).lasting());
     changes.retain(|line| !OWN.iter().any(|own| line.contains(own)) && !line.contains("/srv/m"));
-    Ok(Ok(Answers { cases: serde_json::from_str(&quote_big_integers(&String::from_utf8(text)?))?, changes }))
+    Ok(Ok(Answers {
+        cases: serde_json::from_str(&quote_big_integers(&String::from_utf8(text)?))?,
+        changes,
+    }))
 }
 
 /// Quotes JSON integers that are too long for a 64-bit number, such as those in keys.
 fn quote_big_integers(json: &str) -> String {
-    let (mut out, mut digits, mut quoted, mut escaped) = (String::new(), String::new(), false, false);
+    let (mut out, mut digits, mut quoted, mut escaped) =
+        (String::new(), String::new(), false, false);
     for c in json.chars() {
         if !quoted && c.is_ascii_digit() {
             digits.push(c);
@@ -144,14 +198,20 @@ fn quote_big_integers(json: &str) -> String {
 /// Returns the cache key for ansible-core's results for a table: a digest of everything they depend
 /// on.
 fn digest(table: &Table) -> PathBuf {
-    let mut all = format!("{ANSIBLE:?} {PACKAGES:?} {} {:?} {}", table.once, table.without, table.playbook(ANSWERS));
+    let mut all = format!(
+        "{ANSIBLE:?} {PACKAGES:?} {} {:?} {}",
+        table.once,
+        table.without,
+        table.playbook(ANSWERS)
+    );
     all += &table.packages.join(" ");
-    let mut files: Vec<PathBuf> = std::fs::read_dir(repository().join("tests/differential/modules/files"))
-        .into_iter()
-        .flatten()
-        .flatten()
-        .map(|entry| entry.path())
-        .collect();
+    let mut files: Vec<PathBuf> =
+        std::fs::read_dir(repository().join("tests/differential/modules/files"))
+            .into_iter()
+            .flatten()
+            .flatten()
+            .map(|entry| entry.path())
+            .collect();
     files.sort();
     for file in files {
         all += &String::from_utf8_lossy(&std::fs::read(&file).unwrap_or_default());
@@ -162,14 +222,18 @@ fn digest(table: &Table) -> PathBuf {
 /// Flattens a value into a map from path to leaf value.
 fn flatten(path: &str, value: &Value, into: &mut BTreeMap<String, String>) {
     match value {
-        Value::Object(map) if !map.is_empty() => map.iter().for_each(|(key, value)| flatten(&format!("{path}.{key}"), value, into)),
+        Value::Object(map) if !map.is_empty() => {
+            map.iter().for_each(|(key, value)| flatten(&format!("{path}.{key}"), value, into))
+        }
         Value::Array(list) if !list.is_empty() => {
             // Directory entries come in no particular order.
             let mut list: Vec<&Value> = list.iter().collect();
             if list.iter().all(|value| value["path"].is_string()) {
                 list.sort_by_key(|value| value["path"].to_string());
             }
-            list.iter().enumerate().for_each(|(at, value)| flatten(&format!("{path}.{at}"), value, into));
+            list.iter()
+                .enumerate()
+                .for_each(|(at, value)| flatten(&format!("{path}.{at}"), value, into));
         }
         other => {
             into.insert(path.to_owned(), normalize(&other.to_string()));
@@ -194,7 +258,9 @@ fn normalize(text: &str) -> String {
         .map(|(pattern, name)| (regex::Regex::new(pattern).unwrap_or_else(|e| panic!("{e}")), name))
     });
     let random = RANDOM.iter();
-    random.fold(text.to_owned(), |text, (pattern, name)| pattern.replace_all(&text, *name).into_owned())
+    random.fold(text.to_owned(), |text, (pattern, name)| {
+        pattern.replace_all(&text, *name).into_owned()
+    })
 }
 
 /// Describes the differing values that are not known differences.
@@ -209,7 +275,9 @@ fn differing(
     keys.retain(|key| theirs.get(*key) != ours.get(*key));
     let shown = |value: Option<&String>| match value {
         None => "nothing".to_owned(),
-        Some(text) if text.contains("\\n") => format!("\n        {}\n     ", text.replace("\\n", "\n        ")),
+        Some(text) if text.contains("\\n") => {
+            format!("\n        {}\n     ", text.replace("\\n", "\n        "))
+        }
         Some(text) => text.clone(),
     };
     let mut lines = Vec::new();
@@ -220,7 +288,11 @@ fn differing(
             _ => None,
         };
         if !explained(key, only) {
-            lines.push(format!("    {key}: ansible {}, engine {}", shown(theirs.get(key)), shown(ours.get(key))));
+            lines.push(format!(
+                "    {key}: ansible {}, engine {}",
+                shown(theirs.get(key)),
+                shown(ours.get(key))
+            ));
         }
     }
     lines
@@ -238,10 +310,15 @@ mod tests {
             flatten("first", &value, &mut values);
             values
         };
-        let theirs = flat(json!({"changed": true, "backup_file": "/a.12.2024-01-02@03:04:05~", "l": [1, {"x": 2}], "t": 1}));
-        let ours = flat(json!({"changed": "true", "backup_file": "/a.345.2025-11-12@13:14:15~", "l": [1, {"x": 3}], "t": 2}));
+        let theirs = flat(
+            json!({"changed": true, "backup_file": "/a.12.2024-01-02@03:04:05~", "l": [1, {"x": 2}], "t": 1}),
+        );
+        let ours = flat(
+            json!({"changed": "true", "backup_file": "/a.345.2025-11-12@13:14:15~", "l": [1, {"x": 3}], "t": 2}),
+        );
         let lines = differing(&theirs, &ours, |key, _| key.ends_with(".t"));
-        let keys: Vec<&str> = lines.iter().map(|line| line.trim().split(':').next().unwrap()).collect();
+        let keys: Vec<&str> =
+            lines.iter().map(|line| line.trim().split(':').next().unwrap()).collect();
         assert_eq!(keys, ["first.changed", "first.l.1.x"]);
     }
 }

@@ -49,7 +49,12 @@ pub(crate) fn apply(by: By, hosts: &Hosts, playbook: &Path) -> Result<(bool, Str
 
 /// Runs a playbook and returns the exit code and the tail of the output. `words` is engine's
 /// subcommand and options; Ansible ignores it.
-pub(crate) fn run(by: By, hosts: &Hosts, playbook: &Path, words: &[&str]) -> Result<(Option<i32>, String), Failure> {
+pub(crate) fn run(
+    by: By,
+    hosts: &Hosts,
+    playbook: &Path,
+    words: &[&str],
+) -> Result<(Option<i32>, String), Failure> {
     let home = hosts.folder().join("home");
     std::fs::create_dir_all(&home)?;
     let inventory = inventory(hosts, by.host())?;
@@ -61,13 +66,23 @@ pub(crate) fn run(by: By, hosts: &Hosts, playbook: &Path, words: &[&str]) -> Res
         command.args(words);
     }
     command.arg("-i").arg(inventory).arg(playbook);
-    command.current_dir(repository().join("tests/differential")).env("HOME", home).stdin(Stdio::null());
-    command.env("ANSIBLE_PIPELINING", "True").env("ANSIBLE_PYTHON_INTERPRETER", "/usr/bin/python3").env("ANSIBLE_NOCOLOR", "1");
+    command
+        .current_dir(repository().join("tests/differential"))
+        .env("HOME", home)
+        .stdin(Stdio::null());
+    command
+        .env("ANSIBLE_PIPELINING", "True")
+        .env("ANSIBLE_PYTHON_INTERPRETER", "/usr/bin/python3")
+        .env("ANSIBLE_NOCOLOR", "1");
     if let Some(roles) = std::env::var_os("ENGINE_ROLES") {
         command.env("ANSIBLE_ROLES_PATH", roles);
     }
     let output = command.output()?;
-    let said = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
+    let said = String::from_utf8_lossy(&output.stdout).into_owned()
+        + &String::from_utf8_lossy(&output.stderr);
     let tail: Vec<&str> = said.lines().rev().take(25).collect();
-    Ok((output.status.code(), tail.into_iter().rev().map(|line| format!("    | {line}\n")).collect()))
+    Ok((
+        output.status.code(),
+        tail.into_iter().rev().map(|line| format!("    | {line}\n")).collect(),
+    ))
 }

@@ -26,7 +26,11 @@ const VOLATILE_PATHS: [&str; 11] = [
 ];
 
 /// Describes the problems found with a role.
-pub(crate) fn compare(hosts: &Hosts, playbook: &Path, known: &mut Known) -> Result<Vec<String>, Failure> {
+pub(crate) fn compare(
+    hosts: &Hosts,
+    playbook: &Path,
+    known: &mut Known,
+) -> Result<Vec<String>, Failure> {
     hosts.reset()?;
     for host in [0, 1] {
         stock(hosts, host)?;
@@ -44,7 +48,12 @@ pub(crate) fn compare(hosts: &Hosts, playbook: &Path, known: &mut Known) -> Resu
     if planned.0 != Some(0) {
         lines.push(format!("  engine's plan fails:\n{}", planned.1));
     }
-    lines.extend(untouched.difference(&State::of(hosts, 1, &VOLATILE_PATHS)).iter().map(|line| format!("  engine's plan touches {line}")));
+    lines.extend(
+        untouched
+            .difference(&State::of(hosts, 1, &VOLATILE_PATHS))
+            .iter()
+            .map(|line| format!("  engine's plan touches {line}")),
+    );
     let (engine, said) = apply(By::Engine, hosts, playbook)?;
     if !engine {
         lines.push(format!("  engine fails:\n{said}"));
@@ -64,23 +73,47 @@ pub(crate) fn compare(hosts: &Hosts, playbook: &Path, known: &mut Known) -> Resu
         changes.retain(|line| !OWN.iter().any(|own| line.contains(own)) && !is_backup(line));
         changes
     });
-    let only = |these: &[String], those: &[String]| these.iter().filter(|l| !those.contains(l)).cloned().collect::<Vec<_>>();
+    let only = |these: &[String], those: &[String]| {
+        these.iter().filter(|l| !those.contains(l)).cloned().collect::<Vec<_>>()
+    };
     let module = format!("role {}", playbook.file_stem().unwrap_or_default().to_string_lossy());
     let mut unexplained = |line: &String| {
         let key = format!("after.{line}");
-        !known.explains(&Place { table: &module, module: &module, case: 0, key: &key, failing: false, only: None })
+        !known.explains(&Place {
+            table: &module,
+            module: &module,
+            case: 0,
+            key: &key,
+            failing: false,
+            only: None,
+        })
     };
     let [theirs, ours] = [only(&changes[0], &changes[1]), only(&changes[1], &changes[0])];
-    lines.extend(theirs.iter().filter(|line| unexplained(line)).map(|line| format!("  ansible-core: {line}")));
-    lines.extend(ours.iter().filter(|line| unexplained(line)).map(|line| format!("  engine:       {line}")));
+    lines.extend(
+        theirs
+            .iter()
+            .filter(|line| unexplained(line))
+            .map(|line| format!("  ansible-core: {line}")),
+    );
+    lines.extend(
+        ours.iter().filter(|line| unexplained(line)).map(|line| format!("  engine:       {line}")),
+    );
     Ok(lines)
 }
 
 /// Whether a plan is empty, apart from entries that depend on commands that a plan does not run.
 fn plans_nothing(said: &str) -> bool {
-    let summary = said.lines().find_map(|line| line.split_once("Plan: ")).map_or("", |(_, summary)| summary.trim_end_matches('.'));
+    let summary = said
+        .lines()
+        .find_map(|line| line.split_once("Plan: "))
+        .map_or("", |(_, summary)| summary.trim_end_matches('.'));
     let mut parts = summary.split(", ").skip(1).peekable();
-    parts.peek().is_some() && parts.all(|part| part == "no changes" || part.ends_with(" known after apply") || part.ends_with(" to run"))
+    parts.peek().is_some()
+        && parts.all(|part| {
+            part == "no changes"
+                || part.ends_with(" known after apply")
+                || part.ends_with(" to run")
+        })
 }
 
 /// Whether the line refers to a timestamped backup file.
@@ -94,9 +127,17 @@ mod tests {
 
     #[test]
     fn what_plans_leave_to_do() {
-        assert!(plans_nothing("    | Plan: 1 host, no changes.\n") && plans_nothing("    | Plan: 1 host, 3 known after apply.\n"));
+        assert!(
+            plans_nothing("    | Plan: 1 host, no changes.\n")
+                && plans_nothing("    | Plan: 1 host, 3 known after apply.\n")
+        );
         assert!(plans_nothing("Plan: 1 host, 1 to run."));
-        for some in ["Plan: 1 host, 1 to change, 3 known after apply.", "Plan: 1 host, 1 failed.", "error", "Plan: 1 host"] {
+        for some in [
+            "Plan: 1 host, 1 to change, 3 known after apply.",
+            "Plan: 1 host, 1 failed.",
+            "error",
+            "Plan: 1 host",
+        ] {
             assert!(!plans_nothing(some), "{some}");
         }
     }

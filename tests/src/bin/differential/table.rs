@@ -77,17 +77,21 @@ const RUNS: [&str; 3] = ["check", "first", "second"];
 /// The key under which a case's results hold the host's final state.
 pub(crate) const HOST: &str = "host";
 
-const LOOK: &str = "find . -printf '%P %y %m %u:%g %l\\n' | sort; find . -type f -exec sha1sum {} + | sort -k2";
+const LOOK: &str =
+    "find . -printf '%P %y %m %u:%g %l\\n' | sort; find . -type f -exec sha1sum {} + | sort -k2";
 
 /// Loads the tables whose names start with one of `wanted`, or all tables if it is empty.
 pub(crate) fn all(wanted: &[String]) -> Result<Vec<Table>, Failure> {
     let folder = repository().join("tests/differential/modules");
-    let mut paths: Vec<PathBuf> = std::fs::read_dir(folder)?.flatten().map(|entry| entry.path()).collect();
+    let mut paths: Vec<PathBuf> =
+        std::fs::read_dir(folder)?.flatten().map(|entry| entry.path()).collect();
     paths.retain(|path| path.extension().is_some_and(|ending| ending == "yaml"));
     paths.sort();
     let name = |path: &PathBuf| path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
     let short = |path: &PathBuf| name(path).rsplit('.').next().unwrap_or_default().to_owned();
-    let is_meant = |path: &PathBuf, start: &String| short(path).starts_with(start.as_str()) || name(path).starts_with(start.as_str());
+    let is_meant = |path: &PathBuf, start: &String| {
+        short(path).starts_with(start.as_str()) || name(path).starts_with(start.as_str())
+    };
     paths.retain(|path| wanted.is_empty() || wanted.iter().any(|start| is_meant(path, start)));
     paths.iter().map(|path| Table::read(&name(path), &std::fs::read_to_string(path)?)).collect()
 }
@@ -99,13 +103,18 @@ impl Table {
             value.apply_merge()?;
             serde_yaml::from_value(value)
         };
-        let written: Written = read().map_err(|error: serde_yaml::Error| format!("{name}: {error}"))?;
+        let written: Written =
+            read().map_err(|error: serde_yaml::Error| format!("{name}: {error}"))?;
         Ok(Table {
             name: name.to_owned(),
             packages: written.packages,
             once: written.once,
             without: written.without,
-            cases: written.cases.into_iter().map(|case| Case::of(case, name, &written.task)).collect(),
+            cases: written
+                .cases
+                .into_iter()
+                .map(|case| Case::of(case, name, &written.task))
+                .collect(),
             check: written.check,
             before: written.before.trim().to_owned(),
             look: written.look.map_or_else(|| LOOK.to_owned(), |look| look.trim().to_owned()),
@@ -127,10 +136,15 @@ impl Table {
                 }
                 tasks.push(Value::Object(task));
             }
-            tasks.push(self.between(Some(case), self.cases.get(number + 1), format!("host_{number}")));
+            tasks.push(self.between(
+                Some(case),
+                self.cases.get(number + 1),
+                format!("host_{number}"),
+            ));
         }
         let names = |number: usize| {
-            let named: Vec<String> = self.runs().iter().map(|run| format!("'{run}': {run}_{number}")).collect();
+            let named: Vec<String> =
+                self.runs().iter().map(|run| format!("'{run}': {run}_{number}")).collect();
             format!("{{{}, '{HOST}': host_{number}.stdout}}", named.join(", "))
         };
         let all: Vec<String> = (0..self.cases.len()).map(names).collect();
@@ -148,11 +162,17 @@ impl Table {
     fn between(&self, done: Option<&Case>, next: Option<&Case>, register: String) -> Value {
         let mut line = String::new();
         if let Some(case) = done {
-            line += &format!("( mkdir -p /srv/m; cd /srv/m\n{}\n) 2>&1\n", case.look.as_ref().unwrap_or(&self.look));
+            line += &format!(
+                "( mkdir -p /srv/m; cd /srv/m\n{}\n) 2>&1\n",
+                case.look.as_ref().unwrap_or(&self.look)
+            );
         }
         if let Some(case) = next {
             let own = case.before.as_deref().unwrap_or_default();
-            line += &format!("( rm -rf /srv/m; mkdir /srv/m; cd /srv/m\n{}\n{own}\n) >/dev/null 2>&1\n", self.before);
+            line += &format!(
+                "( rm -rf /srv/m; mkdir /srv/m; cd /srv/m\n{}\n{own}\n) >/dev/null 2>&1\n",
+                self.before
+            );
         }
         line += "true";
         // Disable templating, because the commands may contain braces.
@@ -164,12 +184,22 @@ impl Case {
     /// Parses a case. `module` and `task` are the table's defaults, which the case may override.
     fn of(written: Value, module: &str, task: &Map<String, Value>) -> Case {
         let Value::Object(mut args) = written else {
-            return Case { module: module.to_owned(), args: written, before: None, look: None, keywords: task.clone() };
+            return Case {
+                module: module.to_owned(),
+                args: written,
+                before: None,
+                look: None,
+                keywords: task.clone(),
+            };
         };
-        let mut text = |name: &str| args.shift_remove(name).and_then(|v| v.as_str().map(str::to_owned));
+        let mut text =
+            |name: &str| args.shift_remove(name).and_then(|v| v.as_str().map(str::to_owned));
         let (before, look) = (text("_before"), text("_look"));
         let module = text("_module").unwrap_or_else(|| module.to_owned());
-        let keywords = args.shift_remove("_task").and_then(|v| v.as_object().cloned()).unwrap_or_else(|| task.clone());
+        let keywords = args
+            .shift_remove("_task")
+            .and_then(|v| v.as_object().cloned())
+            .unwrap_or_else(|| task.clone());
         // Hide invalid arguments in templates. Otherwise, validation before the run would reject
         // the whole playbook and nothing would be compared.
         if args.shift_remove("_wrong").is_some() {

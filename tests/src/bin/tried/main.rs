@@ -15,7 +15,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 use ways::{Ways, in_table, in_unit_test};
 
-/// List module arguments that no test uses, and modules that are tested neither as a non-root user nor with a symlink in their path.
+/// List module arguments that no test uses, and modules that are tested neither as a non-root user
+/// nor with a symlink in their path.
 #[derive(Parser)]
 struct Cli {
     /// Modules to check [default: all]
@@ -30,23 +31,34 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
     let modules = modules()?;
     let (given, ways) = tried(&modules)?;
     let untried = untried(&modules, &given);
-    let asked = |name: &str| cli.modules.is_empty() || cli.modules.iter().any(|wanted| wanted == name);
+    let asked =
+        |name: &str| cli.modules.is_empty() || cli.modules.iter().any(|wanted| wanted == name);
     for (module, names) in untried.iter().filter(|(module, _)| asked(&module.name)) {
         println!("{}: {}", module.name, names.iter().copied().collect::<Vec<_>>().join(", "));
     }
     for way in [ways::USER, ways::LINK] {
         let missing = missing(&modules, &ways, way);
-        let all = modules.iter().filter(|module| ways::wanted(module).any(|wanted| wanted == way)).count();
-        let named: Vec<&str> = missing.iter().filter(|module| asked(&module.name)).map(|module| module.name.as_str()).collect();
+        let all = modules
+            .iter()
+            .filter(|module| ways::wanted(module).any(|wanted| wanted == way))
+            .count();
+        let named: Vec<&str> = missing
+            .iter()
+            .filter(|module| asked(&module.name))
+            .map(|module| module.name.as_str())
+            .collect();
         println!("{} of {all} modules are not tried {way}: {}", missing.len(), named.join(", "));
     }
     let count = |core: bool| -> (usize, usize) {
         let of = |module: &Module| !core || module.is_core();
-        let all = modules.iter().filter(|module| of(module)).map(|module| module.arguments.len()).sum();
+        let all =
+            modules.iter().filter(|module| of(module)).map(|module| module.arguments.len()).sum();
         (untried.iter().filter(|(module, _)| of(module)).map(|(_, names)| names.len()).sum(), all)
     };
     let ((core, of_core), (all, of_all)) = (count(true), count(false));
-    println!("{core} of {of_core} arguments of ansible-core's modules are not tried; of all modules {all} of {of_all}");
+    println!(
+        "{core} of {of_core} arguments of ansible-core's modules are not tried; of all modules {all} of {of_all}"
+    );
     Ok(core == 0)
 }
 
@@ -94,7 +106,13 @@ fn modules() -> Result<Vec<Module>, Failure> {
         name: text(&value["name"]),
         collection: text(&value["collection"]),
         aliases: texts(&value["aliases"]),
-        arguments: value["arguments"].as_array().into_iter().flatten().map(argument).filter(|a| !a.name.starts_with('_')).collect(),
+        arguments: value["arguments"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .map(argument)
+            .filter(|a| !a.name.starts_with('_'))
+            .collect(),
         examples: value["examples"]
             .as_array()
             .into_iter()
@@ -110,7 +128,8 @@ type Given = BTreeMap<String, BTreeSet<String>>;
 
 fn tried(modules: &[Module]) -> Result<(Given, Ways), Failure> {
     let mut ways = Ways::new();
-    let mut given: Given = modules.iter().map(|module| (module.name.clone(), module.examples.clone())).collect();
+    let mut given: Given =
+        modules.iter().map(|module| (module.name.clone(), module.examples.clone())).collect();
     let root = repository();
     for folder in ["engine/tests", "tests", "playbooks"] {
         for file in files(&root.join(folder), &["yaml", "yml", "case", "plan", "rs"])? {
@@ -119,10 +138,17 @@ fn tried(modules: &[Module]) -> Result<(Given, Ways), Failure> {
             match file.parent().is_some_and(|parent| parent.ends_with("differential/modules")) {
                 true => {
                     in_table(&name, &text, &mut ways)?;
-                    record_arguments(&mut given, modules, name.rsplit('.').next().unwrap_or_default(), names(&text));
+                    record_arguments(
+                        &mut given,
+                        modules,
+                        name.rsplit('.').next().unwrap_or_default(),
+                        names(&text),
+                    );
                 }
                 // Playbooks embedded in Rust strings have escaped newlines.
-                false => in_tasks(&text.replace("\\n", "\n"), |module, names| record_arguments(&mut given, modules, module, names)),
+                false => in_tasks(&text.replace("\\n", "\n"), |module, names| {
+                    record_arguments(&mut given, modules, module, names)
+                }),
             }
         }
     }
@@ -133,9 +159,13 @@ fn tried(modules: &[Module]) -> Result<(Given, Ways), Failure> {
         let text = std::fs::read_to_string(&file)?;
         // A directory's tests are in its `mod.rs` or `tests.rs`.
         let of_folder = file.file_stem().is_some_and(|stem| stem == "mod" || stem == "tests");
-        let (code, test) = text.split_once("#[cfg(test)]").unwrap_or(if file.ends_with("tests.rs") { ("", &text) } else { (&text, "") });
-        let names: BTreeSet<String> = quoted.captures_iter(test).map(|found| found[1].to_owned()).collect();
-        let own: Vec<String> = declared.captures_iter(code).map(|module| module[1].to_owned()).collect();
+        let (code, test) = text
+            .split_once("#[cfg(test)]")
+            .unwrap_or(if file.ends_with("tests.rs") { ("", &text) } else { (&text, "") });
+        let names: BTreeSet<String> =
+            quoted.captures_iter(test).map(|found| found[1].to_owned()).collect();
+        let own: Vec<String> =
+            declared.captures_iter(code).map(|module| module[1].to_owned()).collect();
         let mut code = code.to_owned();
         if let Some(folder) = file.parent().filter(|_| of_folder) {
             for neighbour in files(folder, &["rs"])? {
@@ -143,7 +173,8 @@ fn tried(modules: &[Module]) -> Result<(Given, Ways), Failure> {
             }
             code += &std::fs::read_to_string(folder.with_extension("rs")).unwrap_or_default();
         }
-        let declared: Vec<String> = declared.captures_iter(&code).map(|module| module[1].to_owned()).collect();
+        let declared: Vec<String> =
+            declared.captures_iter(&code).map(|module| module[1].to_owned()).collect();
         // A file's tests are attributed to the module that the file declares.
         if let [module] = if own.is_empty() { &declared[..] } else { &own[..] }
             && in_unit_test(test)
@@ -158,27 +189,34 @@ fn tried(modules: &[Module]) -> Result<(Given, Ways), Failure> {
 }
 
 fn record_arguments(given: &mut Given, modules: &[Module], name: &str, names: BTreeSet<String>) {
-    for module in modules.iter().filter(|module| module.name == name || module.aliases.iter().any(|alias| alias == name)) {
+    for module in modules
+        .iter()
+        .filter(|module| module.name == name || module.aliases.iter().any(|alias| alias == name))
+    {
         given.entry(module.name.clone()).or_default().extend(names.iter().cloned());
     }
 }
 
 /// Returns the names that `text` assigns, as `name: x` or `name=x`.
 fn names(text: &str) -> BTreeSet<String> {
-    static NAME: std::sync::LazyLock<Regex> = std::sync::LazyLock::new(|| Regex::new(r#"([A-Za-z_]\w*)"?[:=]"#).expect("it parses"));
+    static NAME: std::sync::LazyLock<Regex> =
+        std::sync::LazyLock::new(|| Regex::new(r#"([A-Za-z_]\w*)"?[:=]"#).expect("it parses"));
     NAME.captures_iter(text).map(|found| found[1].to_owned()).collect()
 }
 
 /// Calls `tell` for each `word:` in `text`, with the names assigned on its line and on the more
 /// deeply indented lines below it.
 fn in_tasks(text: &str, mut tell: impl FnMut(&str, BTreeSet<String>)) {
-    static WORD: std::sync::LazyLock<Regex> =
-        std::sync::LazyLock::new(|| Regex::new(r#"(?:^|[\s{"'])(?:\w+\.\w+\.)?(\w+)"?:(?:\s|$)"#).expect("it parses"));
+    static WORD: std::sync::LazyLock<Regex> = std::sync::LazyLock::new(|| {
+        Regex::new(r#"(?:^|[\s{"'])(?:\w+\.\w+\.)?(\w+)"?:(?:\s|$)"#).expect("it parses")
+    });
     let lines: Vec<&str> = text.lines().collect();
     for (number, line) in lines.iter().enumerate() {
         for word in WORD.captures_iter(line) {
             let (Some(all), Some(name)) = (word.get(0), word.get(1)) else { continue };
-            let inner = |below: &&&str| below.trim().is_empty() || below.len() - below.trim_start().len() > name.start();
+            let inner = |below: &&&str| {
+                below.trim().is_empty() || below.len() - below.trim_start().len() > name.start()
+            };
             let below: Vec<&str> = lines[number + 1..].iter().take_while(inner).copied().collect();
             tell(&word[1], names(&format!("{}\n{}", &line[all.end()..], below.join("\n"))));
         }
@@ -192,7 +230,10 @@ fn files(folder: &Path, endings: &[&str]) -> Result<Vec<PathBuf>, Failure> {
         let path = entry?.path();
         if path.is_dir() {
             found.extend(files(&path, endings)?);
-        } else if path.extension().is_some_and(|ending| endings.iter().any(|wanted| ending == *wanted)) {
+        } else if path
+            .extension()
+            .is_some_and(|ending| endings.iter().any(|wanted| ending == *wanted))
+        {
             found.push(path);
         }
     }
@@ -206,11 +247,19 @@ fn untried<'a>(modules: &'a [Module], given: &Given) -> BTreeMap<&'a Module, BTr
         let names = &given[&module.name];
         names.contains(&argument.name) || argument.aliases.iter().any(|alias| names.contains(alias))
     };
-    let each = || modules.iter().flat_map(|module| module.arguments.iter().map(move |argument| (module, argument)));
-    let shared: BTreeSet<(&str, &str)> =
-        each().filter(|(module, argument)| is_given(module, argument)).map(|(_, argument)| (&*argument.name, &*argument.text)).collect();
+    let each = || {
+        modules
+            .iter()
+            .flat_map(|module| module.arguments.iter().map(move |argument| (module, argument)))
+    };
+    let shared: BTreeSet<(&str, &str)> = each()
+        .filter(|(module, argument)| is_given(module, argument))
+        .map(|(_, argument)| (&*argument.name, &*argument.text))
+        .collect();
     let mut untried: BTreeMap<&Module, BTreeSet<&str>> = BTreeMap::new();
-    for (module, argument) in each().filter(|(_, argument)| !shared.contains(&(&*argument.name, &*argument.text))) {
+    for (module, argument) in
+        each().filter(|(_, argument)| !shared.contains(&(&*argument.name, &*argument.text)))
+    {
         untried.entry(module).or_default().insert(&argument.name);
     }
     untried
@@ -218,8 +267,16 @@ fn untried<'a>(modules: &'a [Module], given: &Given) -> BTreeMap<&'a Module, BTr
 
 /// Returns the modules that should be tested in this way but are not.
 fn missing<'a>(modules: &'a [Module], ways: &Ways, way: &'static str) -> Vec<&'a Module> {
-    let is_tried = |module: &Module| [&module.name].into_iter().chain(&module.aliases).any(|name| ways.contains(&(name.clone(), way)));
-    modules.iter().filter(|module| ways::wanted(module).any(|wanted| wanted == way) && !is_tried(module)).collect()
+    let is_tried = |module: &Module| {
+        [&module.name]
+            .into_iter()
+            .chain(&module.aliases)
+            .any(|name| ways.contains(&(name.clone(), way)))
+    };
+    modules
+        .iter()
+        .filter(|module| ways::wanted(module).any(|wanted| wanted == way) && !is_tried(module))
+        .collect()
 }
 
 #[cfg(test)]
@@ -233,31 +290,44 @@ mod tests {
         let modules = modules().unwrap();
         let (given, ways) = tried(&modules).unwrap();
         let untried = untried(&modules, &given);
-        let mut found: BTreeSet<String> =
-            untried.iter().flat_map(|(module, names)| names.iter().map(|name| format!("{} {name}", module.name))).collect();
+        let mut found: BTreeSet<String> = untried
+            .iter()
+            .flat_map(|(module, names)| names.iter().map(|name| format!("{} {name}", module.name)))
+            .collect();
         for way in [ways::USER, ways::LINK] {
-            found.extend(missing(&modules, &ways, way).iter().map(|module| format!("{} {way}", module.name)));
+            found.extend(
+                missing(&modules, &ways, way).iter().map(|module| format!("{} {way}", module.name)),
+            );
         }
         // `package *` exempts all of one module's arguments, and `k8s* *` those of several modules.
-        let is_like = |pattern: &str, word: &str| pattern.strip_suffix('*').map_or(pattern == word, |start| word.starts_with(start));
+        let is_like = |pattern: &str, word: &str| {
+            pattern.strip_suffix('*').map_or(pattern == word, |start| word.starts_with(start))
+        };
         let excuses = |line: &str, name: &str| {
-            let (module, argument) = (line.split_once(' ').unwrap_or((line, "")), name.split_once(' ').unwrap_or((name, "")));
+            let (module, argument) = (
+                line.split_once(' ').unwrap_or((line, "")),
+                name.split_once(' ').unwrap_or((name, "")),
+            );
             is_like(module.0, argument.0) && is_like(module.1, argument.1)
         };
-        let fresh: Vec<&String> = found.iter().filter(|name| !reasons.keys().any(|line| excuses(line, name))).collect();
+        let fresh: Vec<&String> =
+            found.iter().filter(|name| !reasons.keys().any(|line| excuses(line, name))).collect();
         assert_eq!(fresh, Vec::<&String>::new(), "no test gives these to their modules");
-        let stale: Vec<&String> = reasons.keys().filter(|line| !found.iter().any(|name| excuses(line, name))).collect();
+        let stale: Vec<&String> =
+            reasons.keys().filter(|line| !found.iter().any(|name| excuses(line, name))).collect();
         assert_eq!(stale, Vec::<&String>::new(), "tried by now: take them out of untried.yaml");
     }
 
     #[test]
     fn what_tasks_give() {
-        let text =
-            "- name: x\n  copy:\n    dest: /a\n\n    mode: 1\n  when: y\n- ansible.builtin.file: {path: /a}\n- command: ls chdir=/\n";
+        let text = "- name: x\n  copy:\n    dest: /a\n\n    mode: 1\n  when: y\n- ansible.builtin.file: {path: /a}\n- command: ls chdir=/\n";
         let mut found = BTreeMap::new();
         in_tasks(text, |module, names| {
             found.insert(module.to_owned(), names.into_iter().collect::<Vec<_>>().join(" "));
         });
-        assert_eq!((&*found["copy"], &*found["file"], &*found["command"]), ("dest mode", "path", "chdir"));
+        assert_eq!(
+            (&*found["copy"], &*found["file"], &*found["command"]),
+            ("dest mode", "path", "chdir")
+        );
     }
 }

@@ -15,16 +15,25 @@ pub(crate) const USER: &str = "as another user";
 pub(crate) const LINK: &str = "over a link";
 
 /// Path arguments that the module does not manage: executables and TLS credentials.
-const UNMANAGED_PATH_ARGUMENTS: [&str; 8] =
-    ["ca_path", "ca_cert", "client_cert", "client_key", "executable", "composer_executable", "docker_cli", "binary_path"];
+const UNMANAGED_PATH_ARGUMENTS: [&str; 8] = [
+    "ca_path",
+    "ca_cert",
+    "client_cert",
+    "client_key",
+    "executable",
+    "composer_executable",
+    "docker_cli",
+    "binary_path",
+];
 
 /// Pairs of a module and a way in which it is tested.
 pub(crate) type Ways = BTreeSet<(String, &'static str)>;
 
 /// Returns the ways in which a module should be tested.
 pub(crate) fn wanted(module: &Module) -> impl Iterator<Item = &'static str> {
-    let has_path =
-        module.arguments.iter().any(|argument| argument.kind.contains("path") && !UNMANAGED_PATH_ARGUMENTS.contains(&&*argument.name));
+    let has_path = module.arguments.iter().any(|argument| {
+        argument.kind.contains("path") && !UNMANAGED_PATH_ARGUMENTS.contains(&&*argument.name)
+    });
     [Some(USER), has_path.then_some(LINK)].into_iter().flatten()
 }
 
@@ -43,10 +52,18 @@ pub(crate) fn in_table(name: &str, text: &str, ways: &mut Ways) -> Result<(), Fa
         let own = links(&word(&case["_before"]));
         // A bare name may be relative to a directory given in another argument.
         let is_linked = |path: &str| {
-            Path::new("/srv/m").join(path).ancestors().filter_map(Path::to_str).any(|at| shared.contains(at) || own.contains(at))
+            Path::new("/srv/m")
+                .join(path)
+                .ancestors()
+                .filter_map(Path::to_str)
+                .any(|at| shared.contains(at) || own.contains(at))
         };
-        let told = case.as_object().into_iter().flatten().filter(|(name, _)| !name.starts_with('_'));
-        if told.flat_map(|(_, value)| texts(value).into_iter().chain([word(value)])).any(|text| is_linked(&text)) {
+        let told =
+            case.as_object().into_iter().flatten().filter(|(name, _)| !name.starts_with('_'));
+        if told
+            .flat_map(|(_, value)| texts(value).into_iter().chain([word(value)]))
+            .any(|text| is_linked(&text))
+        {
             ways.insert((module, LINK));
         }
     }
@@ -56,14 +73,21 @@ pub(crate) fn in_table(name: &str, text: &str, ways: &mut Ways) -> Result<(), Fa
 /// Returns the symlinks that these shell commands create. Relative paths are resolved against
 /// `/srv/m`.
 fn links(lines: &str) -> BTreeSet<String> {
-    static MADE: LazyLock<Regex> = LazyLock::new(|| Regex::new(r#"\bln -\w*s\w* [^\s;&|]+ ([^\s;&|"']+)"#).expect("it parses"));
-    MADE.captures_iter(lines).map(|made| Path::new("/srv/m").join(&made[1]).display().to_string()).collect()
+    static MADE: LazyLock<Regex> = LazyLock::new(|| {
+        Regex::new(r#"\bln -\w*s\w* [^\s;&|]+ ([^\s;&|"']+)"#).expect("it parses")
+    });
+    MADE.captures_iter(lines)
+        .map(|made| Path::new("/srv/m").join(&made[1]).display().to_string())
+        .collect()
 }
 
 /// Whether a module's unit tests pass it a path that is, or goes through, a symlink.
 pub(crate) fn in_unit_test(text: &str) -> bool {
-    static MADE: LazyLock<Regex> = LazyLock::new(|| Regex::new(r#"symlink\([^;]*\.path\("([^"]+)"\)\)"#).expect("it parses"));
-    MADE.captures_iter(text).any(|made| ['"', '/'].iter().any(|end| text.contains(&format!("/scratch/{}{end}", &made[1]))))
+    static MADE: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new(r#"symlink\([^;]*\.path\("([^"]+)"\)\)"#).expect("it parses"));
+    MADE.captures_iter(text).any(|made| {
+        ['"', '/'].iter().any(|end| text.contains(&format!("/scratch/{}{end}", &made[1])))
+    })
 }
 
 #[cfg(test)]
@@ -76,8 +100,12 @@ mod tests {
                     - {_module: find, paths: [/srv/m/own], _before: ln -s /ld own, _task: {become_user: carol}}\n- {_module: stat, _task: {become_user: root}}\n";
         let mut ways = Ways::new();
         in_table("x.replace", text, &mut ways).unwrap();
-        let told: Vec<String> = ways.iter().map(|(module, way)| format!("{module} {way}")).collect();
-        assert_eq!(told, ["copy over a link", "find as another user", "find over a link", "replace over a link"]);
+        let told: Vec<String> =
+            ways.iter().map(|(module, way)| format!("{module} {way}")).collect();
+        assert_eq!(
+            told,
+            ["copy over a link", "find as another user", "find over a link", "replace over a link"]
+        );
     }
 
     #[test]

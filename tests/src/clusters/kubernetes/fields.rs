@@ -27,10 +27,15 @@ fn leaves(value: &Value, place: &mut Place, out: &mut Vec<(Place, Value)>) {
     };
     let list = place.last().and_then(|step| step.strip_prefix("f:")).unwrap_or_default().to_owned();
     match value {
-        Value::Object(parts) if !parts.is_empty() => parts.iter().for_each(|(name, part)| below(format!("f:{name}"), part, place, out)),
+        Value::Object(parts) if !parts.is_empty() => {
+            parts.iter().for_each(|(name, part)| below(format!("f:{name}"), part, place, out))
+        }
         Value::Array(items) if items.first().is_some_and(|item| !keys(&list, item).is_empty()) => {
             for item in items {
-                let known: Map<String, Value> = keys(&list, item).iter().map(|key| ((*key).to_owned(), item[key].clone())).collect();
+                let known: Map<String, Value> = keys(&list, item)
+                    .iter()
+                    .map(|key| ((*key).to_owned(), item[key].clone()))
+                    .collect();
                 below(format!("k:{}", Value::from(known)), item, place, out);
             }
         }
@@ -44,11 +49,15 @@ fn declared(object: &Value) -> Vec<(Place, Value)> {
     for name in ["apiVersion", "kind", "status"] {
         object.as_object_mut().and_then(|object| object.remove(name));
     }
-    let told = ["labels", "annotations"].map(|name| (name.to_owned(), object["metadata"][name].clone()));
-    object["metadata"] = told.into_iter().filter(|(_, part)| !part.is_null()).collect::<Map<_, _>>().into();
+    let told =
+        ["labels", "annotations"].map(|name| (name.to_owned(), object["metadata"][name].clone()));
+    object["metadata"] =
+        told.into_iter().filter(|(_, part)| !part.is_null()).collect::<Map<_, _>>().into();
     let mut out = Vec::new();
     leaves(&object, &mut Place::new(), &mut out);
-    out.retain(|(place, _)| place.len() > 1 || place.first().is_some_and(|step| step != "f:metadata"));
+    out.retain(|(place, _)| {
+        place.len() > 1 || place.first().is_some_and(|step| step != "f:metadata")
+    });
     out
 }
 
@@ -93,14 +102,17 @@ fn remove(value: &mut Value, place: &[String]) {
             parts.retain(|other, part| other != name || *part != json!([]));
         }
         (None, Value::Array(items)) if rest.is_empty() => items.retain(|item| !is_item(item, step)),
-        (None, Value::Array(items)) => items.iter_mut().filter(|item| is_item(item, step)).for_each(|item| remove(item, rest)),
+        (None, Value::Array(items)) => {
+            items.iter_mut().filter(|item| is_item(item, step)).for_each(|item| remove(item, rest))
+        }
         _ => {}
     }
 }
 
 /// Whether the object has this content at `place`. An empty map matches any map.
 fn has(object: &Value, place: &[String], content: &Value) -> bool {
-    at(object, place).is_some_and(|there| there == content || *content == json!({}) && there.is_object())
+    at(object, place)
+        .is_some_and(|there| there == content || *content == json!({}) && there.is_object())
 }
 
 /// A field manager.
@@ -116,7 +128,11 @@ fn owners(object: &Value) -> Vec<Owner> {
     let read = |entry: &Value| {
         let mut found = Vec::new();
         tree(&entry["fieldsV1"], &mut Place::new(), &mut found);
-        Owner { manager: text(entry, "manager"), operation: text(entry, "operation"), places: found.into_iter().collect() }
+        Owner {
+            manager: text(entry, "manager"),
+            operation: text(entry, "operation"),
+            places: found.into_iter().collect(),
+        }
     };
     entries.map(read).collect()
 }
@@ -147,17 +163,25 @@ fn write_owners(object: &mut Value, owners: &[Owner]) {
         }
         json!({"manager": owner.manager, "operation": owner.operation, "fieldsType": "FieldsV1", "fieldsV1": fields})
     };
-    object["metadata"]["managedFields"] = owners.iter().filter(|owner| !owner.places.is_empty()).map(entry).collect();
+    object["metadata"]["managedFields"] =
+        owners.iter().filter(|owner| !owner.places.is_empty()).map(entry).collect();
 }
 
 /// Assigns the fields changed by an update, as opposed to an apply, to the manager that changed
 /// them.
 pub(super) fn take_over(before: &Value, after: &mut Value, manager: &str) {
-    let changed: BTreeSet<Place> =
-        declared(after).into_iter().filter(|(place, value)| !has(before, place, value)).map(|(place, _)| place).collect();
+    let changed: BTreeSet<Place> = declared(after)
+        .into_iter()
+        .filter(|(place, value)| !has(before, place, value))
+        .map(|(place, _)| place)
+        .collect();
     let mut all = owners(before);
     all.iter_mut().for_each(|owner| owner.places.retain(|place| !changed.contains(place)));
-    all.push(Owner { manager: manager.to_owned(), operation: "Update".to_owned(), places: changed });
+    all.push(Owner {
+        manager: manager.to_owned(),
+        operation: "Update".to_owned(),
+        places: changed,
+    });
     write_owners(after, &all);
 }
 
@@ -169,7 +193,11 @@ pub(super) fn apply(object: &mut Value, body: &Value, manager: &str, force: bool
     let mut conflicts = Vec::new();
     for (place, _) in wanted.iter().filter(|(place, value)| !has(object, place, value)) {
         for owner in all.iter_mut().filter(|owner| !is_own(owner) && owner.places.contains(place)) {
-            conflicts.push(format!("conflict with {:?}: .{}", owner.manager, place.join(".").replace("f:", "")));
+            conflicts.push(format!(
+                "conflict with {:?}: .{}",
+                owner.manager,
+                place.join(".").replace("f:", "")
+            ));
             owner.places.remove(place);
         }
     }
@@ -179,7 +207,9 @@ pub(super) fn apply(object: &mut Value, body: &Value, manager: &str, force: bool
     let places: BTreeSet<Place> = wanted.iter().map(|(place, _)| place.clone()).collect();
     let old = all.iter().position(is_own).map(|index| all.remove(index).places).unwrap_or_default();
     all.push(Owner { manager: manager.to_owned(), operation: "Apply".to_owned(), places });
-    let owned = |start: &[String]| all.iter().any(|owner| owner.places.iter().any(|place| place.starts_with(start)));
+    let owned = |start: &[String]| {
+        all.iter().any(|owner| owner.places.iter().any(|place| place.starts_with(start)))
+    };
     for place in old.iter().filter(|place| !owned(place)) {
         // Remove the outermost part that no manager declares any more, so that a list item is
         // removed as a whole.
@@ -201,7 +231,11 @@ mod tests {
     use super::*;
 
     fn set(memory: &str, port: bool) -> Value {
-        let ports = if port { json!([{"containerPort": 1, "protocol": "TCP", "name": "a"}]) } else { json!([]) };
+        let ports = if port {
+            json!([{"containerPort": 1, "protocol": "TCP", "name": "a"}])
+        } else {
+            json!([])
+        };
         json!({"kind": "StatefulSet", "metadata": {"name": "n", "labels": {"app": "n"}},
             "spec": {"containers": [{"name": "c", "memory": memory, "args": ["x"], "ports": ports}]}})
     }
@@ -211,10 +245,14 @@ mod tests {
         let mut object = json!({"kind": "StatefulSet", "metadata": {"name": "n"}});
         assert_eq!(apply(&mut object, &set("1", true), "ours", false), Vec::<String>::new());
         assert_eq!(object["spec"], set("1", true)["spec"]);
-        assert_eq!(object["metadata"]["managedFields"][0]["fieldsV1"]["f:metadata"], json!({"f:labels": {"f:app": {}}}));
+        assert_eq!(
+            object["metadata"]["managedFields"][0]["fieldsV1"]["f:metadata"],
+            json!({"f:labels": {"f:app": {}}})
+        );
         // Applying the same value shares ownership. A different value conflicts unless it is
         // forced.
-        let memory = |value: &str| json!({"spec": {"containers": [{"name": "c", "memory": value}]}});
+        let memory =
+            |value: &str| json!({"spec": {"containers": [{"name": "c", "memory": value}]}});
         assert!(apply(&mut object, &memory("1"), "theirs", false).is_empty());
         let conflicts = apply(&mut object, &memory("2"), "theirs", false);
         assert_eq!(conflicts, [r#"conflict with "ours": .spec.containers.k:{"name":"c"}.memory"#]);
@@ -235,6 +273,9 @@ mod tests {
         take_over(&object, &mut changed, "hand");
         assert_eq!(apply(&mut changed, &set("1", false), "ours", false).len(), 1);
         apply(&mut changed, &set("1", false), "ours", true);
-        assert_eq!((&changed["spec"]["containers"][0]["memory"], &changed["spec"]["replicas"]), (&json!("1"), &json!(3)));
+        assert_eq!(
+            (&changed["spec"]["containers"][0]["memory"], &changed["spec"]["replicas"]),
+            (&json!("1"), &json!(3))
+        );
     }
 }

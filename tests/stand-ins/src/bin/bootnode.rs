@@ -29,8 +29,15 @@ fn run(cli: &Cli) -> Result<(), String> {
     let words = |e: std::io::Error| e.to_string();
     if let Some(path) = &cli.genkey {
         let key = key::Key::generate().map_err(words)?;
-        let file = std::fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(path);
-        return file.and_then(|mut f| f.write_all(key.private().as_bytes())).map_err(|e| format!("{}: {e}", path.display()));
+        let file = std::fs::OpenOptions::new()
+            .write(true)
+            .create(true)
+            .truncate(true)
+            .mode(0o600)
+            .open(path);
+        return file
+            .and_then(|mut f| f.write_all(key.private().as_bytes()))
+            .map_err(|e| format!("{}: {e}", path.display()));
     }
     let path = cli.nodekey.clone().unwrap_or_default();
     let text = std::fs::read_to_string(&path).map_err(|e| format!("{}: {e}", path.display()))?;

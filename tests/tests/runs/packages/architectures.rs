@@ -48,14 +48,26 @@ fn plan_and_apply(site: &Site, tasks: &[Value]) -> Vec<String> {
 /// Removes all tasks from the playbook and prunes their packages.
 fn prune(site: &Site) {
     site.plan(&json!([play(&[json!({"ping": {}})])]));
-    site.engine(&["apply", "--yes", "-i", "hosts.yaml", "--prune", "--prune-packages", "--prune-max", "99"]);
+    site.engine(&[
+        "apply",
+        "--yes",
+        "-i",
+        "hosts.yaml",
+        "--prune",
+        "--prune-packages",
+        "--prune-max",
+        "99",
+    ]);
 }
 
 #[test]
 fn apt_tells_architectures_apart() {
     let Some(site) = with_debs() else { return };
     let tasks = ["x-one:i386", "x-two", "x-game", "x-game", "x-three:native"].map(install);
-    assert_eq!(plan_and_apply(&site, &tasks), ["x-one:i386", "x-two", "x-game:i386 x-three:i386", "x-three"]);
+    assert_eq!(
+        plan_and_apply(&site, &tasks),
+        ["x-one:i386", "x-two", "x-game:i386 x-three:i386", "x-three"]
+    );
     assert_eq!(debs(&site), "x-game:i386 x-one x-one:i386 x-three x-three:i386 x-two x-two:i386");
     assert_eq!(site.plan(&json!([play(&tasks)])).0, [""; 0]);
     prune(&site);
@@ -63,9 +75,18 @@ fn apt_tells_architectures_apart() {
 
     let absent = |name: &str| json!({"apt": {"name": name, "state": "absent"}});
     let file = json!({"apt": {"deb": "/srv/repository/x-one_1_i386.deb"}});
-    let tasks =
-        [absent("x-two,x-*:all"), install("x-game"), absent("x-game"), json!({"apt": {"autoremove": true}}), file, absent("x-t*:i386")];
-    assert_eq!(plan_and_apply(&site, &tasks), ["x-game:i386 x-three:i386", "x-game:i386", "x-three:i386", "x-one:i386", "x-two:i386"]);
+    let tasks = [
+        absent("x-two,x-*:all"),
+        install("x-game"),
+        absent("x-game"),
+        json!({"apt": {"autoremove": true}}),
+        file,
+        absent("x-t*:i386"),
+    ];
+    assert_eq!(
+        plan_and_apply(&site, &tasks),
+        ["x-game:i386 x-three:i386", "x-game:i386", "x-three:i386", "x-one:i386", "x-two:i386"]
+    );
     assert_eq!(debs(&site), "x-one x-one:i386");
 }
 
@@ -81,12 +102,20 @@ fn a_ledger_without_architectures_does_not_cost_the_host_its_own_packages() {
     let package = |name: &str, made: bool| json!({"kind": "package", "name": name, "made": made});
     let task = |index: usize, resources: [Value; 2]| {
         let own = |key: &'static str| (key.to_owned(), deployment["tasks"][index][key].clone());
-        let mut task = Value::Object(["name", "place", "module", "identity", "args", "since", "set"].into_iter().map(own).collect());
-        (task["project"], task["host"], task["resources"]) = (deployment["project"].clone(), deployment["host"].clone(), json!(resources));
+        let mut task = Value::Object(
+            ["name", "place", "module", "identity", "args", "since", "set"]
+                .into_iter()
+                .map(own)
+                .collect(),
+        );
+        (task["project"], task["host"], task["resources"]) =
+            (deployment["project"].clone(), deployment["host"].clone(), json!(resources));
         task
     };
-    let tasks =
-        [task(0, [package("x-one:i386", false), package("x-one", true)]), task(1, [package("x-game", true), package("x-three", true)])];
+    let tasks = [
+        task(0, [package("x-one:i386", false), package("x-one", true)]),
+        task(1, [package("x-game", true), package("x-three", true)]),
+    ];
     let ledger = json!({"version": 1, "runs": [], "tasks": tasks});
     site.hosts.sh(0, &format!("cat >/var/lib/engine/ledger.json <<'END'\n{ledger}\nEND"));
     prune(&site);
@@ -95,13 +124,22 @@ fn a_ledger_without_architectures_does_not_cost_the_host_its_own_packages() {
 
 #[test]
 fn dnf_tells_architectures_apart() {
-    let Some(hosts) = Hosts::for_case(1, &RPM).filter(|_| cfg!(target_arch = "x86_64")) else { return };
+    let Some(hosts) = Hosts::for_case(1, &RPM).filter(|_| cfg!(target_arch = "x86_64")) else {
+        return;
+    };
     hosts.sh(0, RPMS);
     let site = Site::on(hosts, "dnf");
     let dnf = |name: &str, state: &str| json!({"dnf": {"name": name, "state": state, "disable_gpg_check": true}});
-    let rpms = || site.hosts.sh(0, "rpm -qa --qf '%{NAME}.%{ARCH}\\n' | sort | xargs").trim().to_owned();
-    assert_eq!(plan_and_apply(&site, &[dnf("lib", "present"), dnf("lib.i686", "present")]), ["lib", "lib.i686"]);
+    let rpms =
+        || site.hosts.sh(0, "rpm -qa --qf '%{NAME}.%{ARCH}\\n' | sort | xargs").trim().to_owned();
+    assert_eq!(
+        plan_and_apply(&site, &[dnf("lib", "present"), dnf("lib.i686", "present")]),
+        ["lib", "lib.i686"]
+    );
     assert_eq!(rpms(), "lib.i686 lib.x86_64");
-    assert_eq!(plan_and_apply(&site, &[dnf("lib.i686", "absent"), dnf("lib", "present")]), ["lib.i686"]);
+    assert_eq!(
+        plan_and_apply(&site, &[dnf("lib.i686", "absent"), dnf("lib", "present")]),
+        ["lib.i686"]
+    );
     assert_eq!(rpms(), "lib.x86_64");
 }

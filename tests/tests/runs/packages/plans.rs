@@ -49,15 +49,20 @@ impl Site {
     }
 
     pub(super) fn engine(&self, words: &[&str]) -> String {
-        Program::engine(words.iter().copied(), self.folder.path(), self.folder.path()).run().expect(0).out
+        Program::engine(words.iter().copied(), self.folder.path(), self.folder.path())
+            .run()
+            .expect(0)
+            .out
     }
 
     /// Plans these plays into `plan.json`. Returns the packages that each task of the first play
     /// changes, and the number of package manager queries.
     pub(super) fn plan(&self, plays: &Value) -> (Vec<String>, usize) {
         std::fs::write(self.folder.path().join("site.yaml"), plays.to_string()).unwrap();
-        let plan = self.engine(&["plan", "-i", "hosts.yaml", "--format", "json", "--out", "plan.json"]);
-        let by_task = packages_by_task(&plan, "node-0").into_iter().filter(|names| !names.is_empty());
+        let plan =
+            self.engine(&["plan", "-i", "hosts.yaml", "--format", "json", "--out", "plan.json"]);
+        let by_task =
+            packages_by_task(&plan, "node-0").into_iter().filter(|names| !names.is_empty());
         (by_task.collect(), runs(&self.hosts, 0, "--simulate|--print-uris|--assumeno"))
     }
 }
@@ -73,7 +78,10 @@ pub(super) fn install(name: &str) -> Value {
 #[test]
 fn a_plan_goes_on_from_the_packages_of_its_earlier_tasks() {
     let Some(site) = Site::new() else { return };
-    let state = || site.hosts.sh(0, "cat /var/lib/dpkg/status /var/lib/apt/extended_states; apt-cache policy x-exim");
+    let state = || {
+        site.hosts
+            .sh(0, "cat /var/lib/dpkg/status /var/lib/apt/extended_states; apt-cache policy x-exim")
+    };
     let before = state();
     let steps = [
         (json!({"dpkg_selections": {"name": "x-kept", "selection": "hold"}}), "x-kept"),
@@ -91,13 +99,18 @@ fn a_plan_goes_on_from_the_packages_of_its_earlier_tasks() {
         (json!({"apt": {"upgrade": "safe"}}), ""),
         (json!({"apt": {"autoremove": true}}), "x-spool"),
     ];
-    let expected: Vec<&str> = steps.iter().map(|(_, names)| *names).filter(|names| !names.is_empty()).collect();
+    let expected: Vec<&str> =
+        steps.iter().map(|(_, names)| *names).filter(|names| !names.is_empty()).collect();
     // If the lists are updated first, the plan leaves versions unknown.
     for fetches in [false, true] {
         let first = fetches.then(|| json!({"apt": {"update_cache": true}, "changed_when": false}));
-        let tasks: Vec<Value> = first.into_iter().chain(steps.iter().map(|(task, _)| task.clone())).collect();
+        let tasks: Vec<Value> =
+            first.into_iter().chain(steps.iter().map(|(task, _)| task.clone())).collect();
         let (planned, _) = site.plan(&json!([play(&tasks)]));
-        assert_eq!(planned.iter().filter(|names| names.starts_with("x-")).collect::<Vec<_>>(), expected);
+        assert_eq!(
+            planned.iter().filter(|names| names.starts_with("x-")).collect::<Vec<_>>(),
+            expected
+        );
     }
     assert_eq!(state(), before);
     // The controller does not wait for the agent to exit.
@@ -106,20 +119,27 @@ fn a_plan_goes_on_from_the_packages_of_its_earlier_tasks() {
     assert_eq!(left.trim(), "", "the plan's lists and status are gone");
     site.engine(&["apply", "plan.json"]);
     let installed = site.hosts.sh(0, "dpkg -l 'x-*' | awk '/^[ih]i/ { printf \"%s \", $2 }'");
-    assert_eq!(installed.trim(), "x-alarm x-gawk x-kept x-part x-piece x-postfix x-report x-spare x-user");
+    assert_eq!(
+        installed.trim(),
+        "x-alarm x-gawk x-kept x-part x-piece x-postfix x-report x-spare x-user"
+    );
 }
 
 #[test]
 fn autoremove_leaves_what_a_planned_package_file_needs() {
     let Some(site) = Site::new() else { return };
-    let tasks = [json!({"apt": {"deb": "/srv/x-local_1_all.deb"}}), json!({"apt": {"autoremove": true}})];
+    let tasks =
+        [json!({"apt": {"deb": "/srv/x-local_1_all.deb"}}), json!({"apt": {"autoremove": true}})];
     assert_eq!(site.plan(&json!([play(&tasks)])).0, ["x-a x-local", "x-spare"]);
     site.engine(&["apply", "plan.json"]);
 }
 
 /// Tasks that block pipelining until all earlier tasks have finished.
 fn pipeline_barrier() -> [Value; 2] {
-    [json!({"stat": {"path": "/srv"}, "register": "seen"}), json!({"debug": {"msg": "{{ seen.stat.exists }}"}})]
+    [
+        json!({"stat": {"path": "/srv"}, "register": "seen"}),
+        json!({"debug": {"msg": "{{ seen.stat.exists }}"}}),
+    ]
 }
 
 /// Separates these tasks, so that none is sent before the previous one has finished.
@@ -136,19 +156,33 @@ fn with(mut task: Value, keyword: &str, value: Value) -> Value {
 fn a_plan_asks_apt_once_for_the_packages_of_all_its_plays() {
     let Some(site) = Site::new() else { return };
     let looped = with(install("x-{{ letter }}"), "with_items", json!("{{ letters }}"));
-    let first = without_pipelining(&[install("x-a"), install("x-report"), with(looped, "loop_control", json!({"loop_var": "letter"}))]);
-    let second =
-        without_pipelining(&[with(install("x-none"), "when", json!("letters is defined")), json!({"package": {"name": "x-d,x-e"}})]);
+    let first = without_pipelining(&[
+        install("x-a"),
+        install("x-report"),
+        with(looped, "loop_control", json!({"loop_var": "letter"})),
+    ]);
+    let second = without_pipelining(&[
+        with(install("x-none"), "when", json!("letters is defined")),
+        json!({"package": {"name": "x-d,x-e"}}),
+    ]);
     let plays = json!([with(play(&first), "vars", json!({"letters": ["b", "c"]})), play(&second)]);
     let (planned, asked) = site.plan(&plays);
-    assert_eq!((planned, asked), (["x-a", "x-exim x-report x-spool", "x-b x-c"].map(String::from).into(), 1));
+    assert_eq!(
+        (planned, asked),
+        (["x-a", "x-exim x-report x-spool", "x-b x-c"].map(String::from).into(), 1)
+    );
     site.engine(&["apply", "plan.json"]);
 
     // An included file's packages are known only once it is included, but then for all loop items
     // at once.
-    std::fs::write(site.folder.path().join("one.yaml"), json!(without_pipelining(&[install("x-{{ item }}")])).to_string()).unwrap();
+    std::fs::write(
+        site.folder.path().join("one.yaml"),
+        json!(without_pipelining(&[install("x-{{ item }}")])).to_string(),
+    )
+    .unwrap();
     runs(&site.hosts, 0, ".");
-    let (planned, asked) = site.plan(&json!([play(&[json!({"include_tasks": "one.yaml", "loop": ["f", "g", "h"]})])]));
+    let (planned, asked) =
+        site.plan(&json!([play(&[json!({"include_tasks": "one.yaml", "loop": ["f", "g", "h"]})])]));
     assert_eq!((planned, asked), (["x-f", "x-g", "x-h"].map(String::from).into(), 1));
 }
 
@@ -159,7 +193,14 @@ fn a_plan_asks_dnf_for_the_packages_of_all_its_tasks_too() {
     let site = Site::on(hosts, "dnf");
     let install = |name: &str| json!({"dnf": {"name": name}});
     let never = with(install("wiki"), "when", json!("late"));
-    let tasks = [install("tool1"), json!({"set_fact": {"late": false}}), never, install("news"), install("tool2"), install("tool3")];
+    let tasks = [
+        install("tool1"),
+        json!({"set_fact": {"late": false}}),
+        never,
+        install("news"),
+        install("tool2"),
+        install("tool3"),
+    ];
     let (planned, asked) = site.plan(&json!([play(&without_pipelining(&tasks))]));
     assert_eq!(planned, ["lib tool1", "news web", "tool2", "tool3"]);
     assert_eq!(asked, 1);
@@ -170,18 +211,29 @@ fn packages_of_tasks_that_never_run_change_nothing_in_a_plan() {
     let Some(site) = Site::new() else { return };
     let never = |name: &str| with(install(name), "when", json!("late"));
     let late = json!({"set_fact": {"late": false}});
-    let (asks, others) = (["x-a", "x-viewer", "x-player", "x-report"], ["x-editor", "x-free", "x-postfix", "x-none"]);
+    let (asks, others) = (
+        ["x-a", "x-viewer", "x-player", "x-report"],
+        ["x-editor", "x-free", "x-postfix", "x-none"],
+    );
     let expected = ["x-a", "x-gtk x-viewer", "x-codec x-player", "x-exim x-report x-spool"];
     for (number, other) in others.iter().enumerate() {
         // Each skipped package could change apt's choice for one task, which is the first to use
         // the combined transaction.
         let own = (number + 1) % asks.len();
-        let tasks = without_pipelining(&[install("x-b"), late.clone(), never(other), install(asks[own])]);
+        let tasks =
+            without_pipelining(&[install("x-b"), late.clone(), never(other), install(asks[own])]);
         assert_eq!(site.plan(&json!([play(&tasks)])).0, ["x-b", expected[own]], "with {other}");
     }
-    let tasks =
-        [vec![install("x-b"), late], [&others[..], &["x-exim"]].concat().into_iter().map(never).collect(), asks.map(install).into()];
-    assert_eq!(site.plan(&json!([play(&without_pipelining(&tasks.concat()))])).0[1..], expected, "with some that do not go together");
+    let tasks = [
+        vec![install("x-b"), late],
+        [&others[..], &["x-exim"]].concat().into_iter().map(never).collect(),
+        asks.map(install).into(),
+    ];
+    assert_eq!(
+        site.plan(&json!([play(&without_pipelining(&tasks.concat()))])).0[1..],
+        expected,
+        "with some that do not go together"
+    );
     site.engine(&["apply", "plan.json"]);
 }
 
@@ -192,7 +244,11 @@ fn a_guess_at_later_packages_runs_nothing_and_tells_no_secret() {
     std::fs::write(site.folder.path().join("name"), "x-d").unwrap();
     std::fs::create_dir(site.folder.path().join("host_vars")).unwrap();
     let piped = format!("{{{{ lookup('pipe', 'touch {}; echo x-c') }}}}", trace.display());
-    std::fs::write(site.folder.path().join("host_vars/node-0.json"), json!({"piped": piped}).to_string()).unwrap();
+    std::fs::write(
+        site.folder.path().join("host_vars/node-0.json"),
+        json!({"piped": piped}).to_string(),
+    )
+    .unwrap();
     let never = [
         install("{{ piped }}"),
         install("{{ hostvars['node-0'].piped }}"),
@@ -201,8 +257,11 @@ fn a_guess_at_later_packages_runs_nothing_and_tells_no_secret() {
         install("x-f"),
     ];
     let never = never.map(|task| with(task, "when", json!("late")));
-    let tasks = [without_pipelining(&[install("x-a"), json!({"set_fact": {"late": false}})]), never.into()].concat();
-    std::fs::write(site.folder.path().join("site.yaml"), json!([play(&tasks)]).to_string()).unwrap();
+    let tasks =
+        [without_pipelining(&[install("x-a"), json!({"set_fact": {"late": false}})]), never.into()]
+            .concat();
+    std::fs::write(site.folder.path().join("site.yaml"), json!([play(&tasks)]).to_string())
+        .unwrap();
     site.engine(&["plan", "-i", "hosts.yaml"]);
     assert_eq!(site.hosts.sh(0, "sed 's/.* -- //' /run/runs").trim(), "x-a x-f");
     assert!(!trace.exists());

@@ -13,22 +13,37 @@ struct Fields<'t>(Vec<(char, &'t str)>);
 /// Implements `datetime.strptime`.
 ///
 /// # Errors
-/// Python's message for an invalid format, for text that does not match it, and for a date that does not exist.
+/// Python's message for an invalid format, for text that does not match it, and for a date that
+/// does not exist.
 pub(crate) fn strptime(text: &str, format: &str) -> Result<Temporal, String> {
     let (mut pattern, mut codes) = (String::from("^"), Vec::new());
-    translate(format, &mut pattern, &mut codes).map_err(|directive| format!("'{directive}' is a bad directive in format '{format}'"))?;
-    let regex = RegexBuilder::new(&pattern).case_insensitive(true).build().map_err(|e| e.to_string())?;
-    let captures = regex.captures(text).ok_or_else(|| format!("time data '{text}' does not match format '{format}'"))?;
+    translate(format, &mut pattern, &mut codes)
+        .map_err(|directive| format!("'{directive}' is a bad directive in format '{format}'"))?;
+    let regex =
+        RegexBuilder::new(&pattern).case_insensitive(true).build().map_err(|e| e.to_string())?;
+    let captures = regex
+        .captures(text)
+        .ok_or_else(|| format!("time data '{text}' does not match format '{format}'"))?;
     if let Some(rest) = text.get(captures[0].len()..).filter(|rest| !rest.is_empty()) {
         return Err(format!("unconverted data remains: {rest}"));
     }
-    let fields = Fields(codes.into_iter().zip(captures.iter().skip(1).flatten().map(|group| group.as_str().trim())).collect());
-    fields.datetime().ok_or_else(|| format!("time data '{text}' is out of range or incomplete for format '{format}'"))
+    let fields = Fields(
+        codes
+            .into_iter()
+            .zip(captures.iter().skip(1).flatten().map(|group| group.as_str().trim()))
+            .collect(),
+    );
+    fields.datetime().ok_or_else(|| {
+        format!("time data '{text}' is out of range or incomplete for format '{format}'")
+    })
 }
 
-/// Appends the regular expression for a format to `pattern`, and the directive of each group to `codes`. The error is a bad directive.
+/// Appends the regular expression for a format to `pattern`, and the directive of each group to
+/// `codes`. The error is a bad directive.
 fn translate(format: &str, pattern: &mut String, codes: &mut Vec<char>) -> Result<(), char> {
-    let names = |names: &[&str], length: usize| names.iter().map(|name| &name[..length.min(name.len())]).collect::<Vec<_>>().join("|");
+    let names = |names: &[&str], length: usize| {
+        names.iter().map(|name| &name[..length.min(name.len())]).collect::<Vec<_>>().join("|")
+    };
     // Full and abbreviated names are accepted for either directive.
     let any_name = |list: &[&str]| format!("{}|{}", names(list, usize::MAX), names(list, 3));
     let mut chars = format.chars().peekable();
@@ -94,7 +109,13 @@ impl Fields<'_> {
     fn number(&self, codes: &str) -> Option<(char, i16)> {
         let (code, text) = self.last(codes)?;
         let is_meant = |name: &&str| name[..3].eq_ignore_ascii_case(text.get(..3).unwrap_or(text));
-        let by_name = || i16::try_from(MONTHS.iter().position(is_meant).or_else(|| WEEKDAYS.iter().position(is_meant))? + 1).ok();
+        let by_name = || {
+            i16::try_from(
+                MONTHS.iter().position(is_meant).or_else(|| WEEKDAYS.iter().position(is_meant))?
+                    + 1,
+            )
+            .ok()
+        };
         let number = text.parse().ok().or_else(by_name)?;
         Some((code, number))
     }
@@ -106,16 +127,26 @@ impl Fields<'_> {
     fn datetime(&self) -> Option<Temporal> {
         let is_afternoon = self.last("p").is_some_and(|(_, text)| text.eq_ignore_ascii_case("pm"));
         let hour = match self.small_number("HI", 0)? {
-            hour if matches!(self.last("HI"), Some(('I', _))) => hour % 12 + if is_afternoon { 12 } else { 0 },
+            hour if matches!(self.last("HI"), Some(('I', _))) => {
+                hour % 12 + if is_afternoon { 12 } else { 0 }
+            }
             hour => hour,
         };
         let fraction = fraction_nanos(self.last("f").map_or("", |(_, digits)| digits))?;
-        let time = Time::new(hour, self.small_number("M", 0)?, self.small_number("S", 0)?, fraction).ok()?;
+        let time =
+            Time::new(hour, self.small_number("M", 0)?, self.small_number("S", 0)?, fraction)
+                .ok()?;
         let zone = match self.last("z") {
-            Some((_, offset)) => Some(Zone { abbreviation: self.last("Z").map(|(_, name)| name.into()), ..zone(offset)? }),
+            Some((_, offset)) => Some(Zone {
+                abbreviation: self.last("Z").map(|(_, name)| name.into()),
+                ..zone(offset)?
+            }),
             None => None,
         };
-        Some(Temporal::DateTime(self.date().filter(|date| date.year() >= 1)?.to_datetime(time), zone))
+        Some(Temporal::DateTime(
+            self.date().filter(|date| date.year() >= 1)?.to_datetime(time),
+            zone,
+        ))
     }
 
     fn date(&self) -> Option<Date> {
@@ -127,17 +158,35 @@ impl Fields<'_> {
         // jiff wraps the number, so both 0 and 7 are Sunday.
         let weekday = self.number("aAwu").map(|(_, number)| Weekday::Sunday.wrapping_add(number));
         if self.last("GV").is_some() {
-            return Some(ISOWeekDate::new(self.number("G")?.1, self.number("V")?.1.try_into().ok()?, weekday?).ok()?.date());
+            return Some(
+                ISOWeekDate::new(
+                    self.number("G")?.1,
+                    self.number("V")?.1.try_into().ok()?,
+                    weekday?,
+                )
+                .ok()?
+                .date(),
+            );
         }
         let new_year = Date::new(year, 1, 1).ok()?;
         let days_into_year = match (self.number("j"), self.number("UW"), weekday) {
             (Some((_, day)), ..) => day - 1,
             (None, Some((code, week)), Some(weekday)) => {
                 let week_start = if code == 'U' { Weekday::Sunday } else { Weekday::Monday };
-                let (new_year_offset, offset) = (i16::from(new_year.weekday().since(week_start)), i16::from(weekday.since(week_start)));
-                if week == 0 { offset - new_year_offset } else { (7 - new_year_offset) % 7 + 7 * (week - 1) + offset }
+                let (new_year_offset, offset) = (
+                    i16::from(new_year.weekday().since(week_start)),
+                    i16::from(weekday.since(week_start)),
+                );
+                if week == 0 {
+                    offset - new_year_offset
+                } else {
+                    (7 - new_year_offset) % 7 + 7 * (week - 1) + offset
+                }
             }
-            _ => return Date::new(year, self.small_number("mbBh", 1)?, self.small_number("de", 1)?).ok(),
+            _ => {
+                return Date::new(year, self.small_number("mbBh", 1)?, self.small_number("de", 1)?)
+                    .ok();
+            }
         };
         new_year.checked_add(days_into_year.days()).ok()
     }
@@ -150,7 +199,9 @@ fn fraction_nanos(digits: &str) -> Option<i32> {
 
 /// Parses `Z`, or an offset such as `+2`, `+0200` or `-02:00:30`.
 fn zone(text: &str) -> Option<Zone> {
-    let Some(digits) = text.strip_prefix(['+', '-']) else { return (text == "Z").then_some(Zone::UTC) };
+    let Some(digits) = text.strip_prefix(['+', '-']) else {
+        return (text == "Z").then_some(Zone::UTC);
+    };
     let digits = digits.replace(':', "");
     let digits = if digits.len() % 2 == 1 { format!("0{digits}") } else { digits };
     let packed: i32 = format!("{digits:0<6}").parse().ok()?;
@@ -158,7 +209,8 @@ fn zone(text: &str) -> Option<Zone> {
     (seconds < 86_400).then(|| Zone::fixed(if text.starts_with('-') { -seconds } else { seconds }))
 }
 
-/// Parses a YAML timestamp, or the calendar forms of ISO 8601. The result is a date if the text has no time.
+/// Parses a YAML timestamp, or the calendar forms of ISO 8601. The result is a date if the text has
+/// no time.
 pub(crate) fn timestamp(text: &str) -> Option<Temporal> {
     static TIMESTAMP: LazyLock<Option<Regex>> = LazyLock::new(|| {
         let date = "([0-9]{4})-?([0-9]{1,2})-?([0-9]{1,2})";
@@ -168,11 +220,18 @@ pub(crate) fn timestamp(text: &str) -> Option<Temporal> {
     let captures = TIMESTAMP.as_ref()?.captures(text)?;
     let group = |index: usize| captures.get(index).map(|group| group.as_str());
     let number = |index: usize| group(index).unwrap_or("0").parse().ok();
-    let date = Date::new(group(1)?.parse().ok().filter(|year| *year >= 1)?, number(2)?, number(3)?).ok()?;
+    let date = Date::new(group(1)?.parse().ok().filter(|year| *year >= 1)?, number(2)?, number(3)?)
+        .ok()?;
     if group(4).is_none() {
         return Some(Temporal::Date(date));
     }
-    let time = Time::new(number(4)?, number(5)?, number(6)?, fraction_nanos(group(7).unwrap_or_default())?).ok()?;
+    let time = Time::new(
+        number(4)?,
+        number(5)?,
+        number(6)?,
+        fraction_nanos(group(7).unwrap_or_default())?,
+    )
+    .ok()?;
     let zone = match group(8) {
         Some(offset) => Some(zone(offset)?),
         None => None,

@@ -1,11 +1,25 @@
-//! Python's `strftime` with the GNU C library in the C locale. jiff's own differs in its flags and rejects unknown directives.
+//! Python's `strftime` with the GNU C library in the C locale. jiff's own differs in its flags and
+//! rejects unknown directives.
 
 use super::{MICROS_PER_SECOND, Zone, local_zone, microsecond, unix_micros};
 use jiff::civil::DateTime;
 
-pub(super) const WEEKDAYS: [&str; 7] = ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"];
-pub(super) const MONTHS: [&str; 12] =
-    ["January", "February", "March", "April", "May", "June", "July", "August", "September", "October", "November", "December"];
+pub(super) const WEEKDAYS: [&str; 7] =
+    ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"];
+pub(super) const MONTHS: [&str; 12] = [
+    "January",
+    "February",
+    "March",
+    "April",
+    "May",
+    "June",
+    "July",
+    "August",
+    "September",
+    "October",
+    "November",
+    "December",
+];
 
 /// Keeps a short format from producing a huge string.
 const MAX_WIDTH: usize = 255;
@@ -22,7 +36,9 @@ pub(crate) fn strftime(clock: DateTime, zone: Option<&Zone>, format: &str) -> St
     while let Some((before, directive)) = rest.split_once('%') {
         out.push_str(before);
         // Python expands these itself, and only without flags.
-        if let Some(code) = ["f", "z", ":z", "Z"].into_iter().find(|code| directive.starts_with(code)) {
+        if let Some(code) =
+            ["f", "z", ":z", "Z"].into_iter().find(|code| directive.starts_with(code))
+        {
             out += &match (code, zone) {
                 ("f", _) => format!("{:06}", microsecond(clock.time())),
                 (_, None) => String::new(),
@@ -57,11 +73,13 @@ fn split_while(text: &str, matches: fn(char) -> bool) -> (&str, &str) {
 fn padded(field: Field, code: Option<char>, flags: &str, width: usize) -> String {
     let padding = flags.chars().rfind(|flag| "-_0".contains(*flag));
     match field {
-        Field::Number(number, default_width, default_padding) => match (padding.unwrap_or(default_padding), width.max(default_width)) {
-            ('-', _) => format!("{number:width$}"),
-            ('0', width) => format!("{number:0width$}"),
-            (_, width) => format!("{number:width$}"),
-        },
+        Field::Number(number, default_width, default_padding) => {
+            match (padding.unwrap_or(default_padding), width.max(default_width)) {
+                ('-', _) => format!("{number:width$}"),
+                ('0', width) => format!("{number:0width$}"),
+                (_, width) => format!("{number:width$}"),
+            }
+        }
         Field::Text(text) => {
             let text = match code {
                 Some('z') => return text,
@@ -71,7 +89,11 @@ fn padded(field: Field, code: Option<char>, flags: &str, width: usize) -> String
                 _ if flags.contains('^') => text.to_uppercase(),
                 _ => text,
             };
-            if padding == Some('0') { format!("{text:0>width$}") } else { format!("{text:>width$}") }
+            if padding == Some('0') {
+                format!("{text:0>width$}")
+            } else {
+                format!("{text:>width$}")
+            }
         }
     }
 }
@@ -82,9 +104,11 @@ fn field(clock: DateTime, code: char) -> Option<Field> {
     let spaces = |number: i8| Field::Number(number.into(), 2, '_');
     let text = |text: &str| Field::Text(text.into());
     let composed = |format| Field::Text(strftime(clock, None, format));
-    let (from_monday, from_sunday) = (clock.weekday().to_monday_zero_offset(), clock.weekday().to_sunday_zero_offset());
+    let (from_monday, from_sunday) =
+        (clock.weekday().to_monday_zero_offset(), clock.weekday().to_sunday_zero_offset());
     let (weekday, month) = (WEEKDAYS[from_monday as usize], MONTHS[clock.month() as usize - 1]);
-    let week = |days_into_week: i8| zeros((clock.day_of_year() + 6 - i16::from(days_into_week)) / 7, 2);
+    let week =
+        |days_into_week: i8| zeros((clock.day_of_year() + 6 - i16::from(days_into_week)) / 7, 2);
     let hour_of_12 = (clock.hour() + 11) % 12 + 1;
     Some(match code {
         'Y' => zeros(clock.year(), 1),

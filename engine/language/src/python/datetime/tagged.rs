@@ -1,7 +1,8 @@
 //! Dates and times as data, so that they keep their type through filters, facts and loops.
 //!
-//! `Value` is a released enum and cannot gain a variant. As with big integers, such a value is a `Value::Str` whose allocation is
-//! recorded here. Clones share the allocation and keep the type. Code that does not check sees what Python's `str` returns.
+//! `Value` is a released enum and cannot gain a variant. As with big integers, such a value is a
+//! `Value::Str` whose allocation is recorded here. Clones share the allocation and keep the type.
+//! Code that does not check sees what Python's `str` returns.
 
 use super::Temporal;
 use protocol::value::Value;
@@ -17,7 +18,9 @@ static TAGGED: LazyLock<Mutex<HashMap<usize, Entry>>> = LazyLock::new(Mutex::def
 /// Rules out nearly all ordinary strings without taking the lock.
 fn may_be_tagged(text: &str) -> bool {
     const MAX_BYTES: usize = 40;
-    text.len() <= MAX_BYTES && matches!(text.as_bytes(), [b'0'..=b'9' | b'-', ..]) && text.contains(['-', ':'])
+    text.len() <= MAX_BYTES
+        && matches!(text.as_bytes(), [b'0'..=b'9' | b'-', ..])
+        && text.contains(['-', ':'])
 }
 
 impl Temporal {

@@ -9,29 +9,49 @@ use num_integer::Integer;
 
 const MAX_DELTA_DAYS: i128 = 999_999_999;
 
-/// Applies `+`, `-`, `*`, `/`, `//` or `%`. Returns `None` unless an operand is a date or time and Python defines the operation.
-pub(crate) fn apply(operator: &str, left: &JinjaValue, right: &JinjaValue) -> Option<Result<JinjaValue, Error>> {
+/// Applies `+`, `-`, `*`, `/`, `//` or `%`. Returns `None` unless an operand is a date or time and
+/// Python defines the operation.
+pub(crate) fn apply(
+    operator: &str,
+    left: &JinjaValue,
+    right: &JinjaValue,
+) -> Option<Result<JinjaValue, Error>> {
     use Temporal::{Date, DateTime, Delta};
     Some(match (of(left), operator, of(right)) {
         (Some(Delta(left)), "+", Some(Delta(right))) => delta(left + right),
         (Some(Delta(left)), "-", Some(Delta(right))) => delta(left - right),
         // A date ignores the part of a timedelta that is less than a day.
-        (Some(start @ Date(_)), "-", Some(Delta(micros))) => shifted(start, -micros.div_euclid(MICROS_PER_DAY) * MICROS_PER_DAY)?,
+        (Some(start @ Date(_)), "-", Some(Delta(micros))) => {
+            shifted(start, -micros.div_euclid(MICROS_PER_DAY) * MICROS_PER_DAY)?
+        }
         (Some(start), "-", Some(Delta(micros))) => shifted(start, -micros)?,
-        (Some(start), "+", Some(Delta(micros))) | (Some(Delta(micros)), "+", Some(start)) => shifted(start, *micros)?,
-        (Some(DateTime(_, left)), "-", Some(DateTime(_, right))) if left.is_some() != right.is_some() => {
+        (Some(start), "+", Some(Delta(micros))) | (Some(Delta(micros)), "+", Some(start)) => {
+            shifted(start, *micros)?
+        }
+        (Some(DateTime(_, left)), "-", Some(DateTime(_, right)))
+            if left.is_some() != right.is_some() =>
+        {
             Err(refuse("can't subtract offset-naive and offset-aware datetimes"))
         }
-        (Some(left @ Date(_)), "-", Some(right @ Date(_))) | (Some(left @ DateTime(..)), "-", Some(right @ DateTime(..))) => {
+        (Some(left @ Date(_)), "-", Some(right @ Date(_)))
+        | (Some(left @ DateTime(..)), "-", Some(right @ DateTime(..))) => {
             delta(left.micros() - right.micros())
         }
-        (Some(Delta(_)), "/" | "//" | "%", _) if of(right).map(Temporal::micros) == Some(0) || number(right) == Some(0.0) => {
+        (Some(Delta(_)), "/" | "//" | "%", _)
+            if of(right).map(Temporal::micros) == Some(0) || number(right) == Some(0.0) =>
+        {
             Err(refuse("division by zero"))
         }
-        (Some(Delta(left)), "/", Some(Delta(right))) => Ok(JinjaValue::from(*left as f64 / *right as f64)),
-        (Some(Delta(left)), "//", Some(Delta(right))) => Ok(JinjaValue::from(Integer::div_floor(left, right))),
+        (Some(Delta(left)), "/", Some(Delta(right))) => {
+            Ok(JinjaValue::from(*left as f64 / *right as f64))
+        }
+        (Some(Delta(left)), "//", Some(Delta(right))) => {
+            Ok(JinjaValue::from(Integer::div_floor(left, right)))
+        }
         (Some(Delta(left)), "%", Some(Delta(right))) => delta(left.mod_floor(right)),
-        (Some(Delta(micros)), "//", None) if right.is_integer() => delta(Integer::div_floor(micros, &right.as_i64()?.into())),
+        (Some(Delta(micros)), "//", None) if right.is_integer() => {
+            delta(Integer::div_floor(micros, &right.as_i64()?.into()))
+        }
         (Some(Delta(micros)), "/", None) => rounded(*micros as f64 / number(right)?),
         (Some(Delta(micros)), "*", None) => multiplied(*micros, right)?,
         (None, "*", Some(Delta(micros))) => multiplied(*micros, left)?,
@@ -55,7 +75,11 @@ fn rounded(micros: f64) -> Result<JinjaValue, Error> {
 }
 
 fn multiplied(micros: i128, factor: &JinjaValue) -> Option<Result<JinjaValue, Error>> {
-    Some(if factor.is_integer() { delta(micros.saturating_mul(factor.as_i64()?.into())) } else { rounded(micros as f64 * number(factor)?) })
+    Some(if factor.is_integer() {
+        delta(micros.saturating_mul(factor.as_i64()?.into()))
+    } else {
+        rounded(micros as f64 * number(factor)?)
+    })
 }
 
 /// Adds microseconds to a date or datetime. Returns `None` for the other types.

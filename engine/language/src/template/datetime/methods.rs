@@ -3,7 +3,8 @@
 use super::{of, out_of_range, read_clock, seconds_to_micros};
 use crate::python::datetime::strftime::strftime;
 use crate::python::datetime::{
-    MICROS_PER_DAY, Temporal, Zone, epoch_micros, from_epoch_micros, local_zone, microsecond, parse, unix_micros,
+    MICROS_PER_DAY, Temporal, Zone, epoch_micros, from_epoch_micros, local_zone, microsecond,
+    parse, unix_micros,
 };
 use crate::template::values::call_arguments::{Call, float};
 use crate::template::values::errors::refuse;
@@ -21,21 +22,35 @@ pub(super) fn call(this: &Temporal, method: &str, call: &Call) -> Result<JinjaVa
     let Some(clock) = this.clock() else {
         return match (this, method) {
             (Temporal::Delta(micros), "total_seconds") => Ok((*micros as f64 / 1e6).into()),
-            (Temporal::Zone(zone), "utcoffset") => Ok(object(Temporal::Delta(zone.offset_micros()))),
+            (Temporal::Zone(zone), "utcoffset") => {
+                Ok(object(Temporal::Delta(zone.offset_micros())))
+            }
             (Temporal::Zone(zone), "tzname") => Ok(zone.to_string().into()),
             _ => Err(ErrorKind::UnknownMethod.into()),
         };
     };
-    let (has_date, is_datetime) = (!matches!(this, Temporal::Time(_)), matches!(this, Temporal::DateTime(..)));
+    let (has_date, is_datetime) =
+        (!matches!(this, Temporal::Time(_)), matches!(this, Temporal::DateTime(..)));
     let text = |position, name| call.needs(position, name).map(|value| value.to_string());
-    let timestamp = || seconds_to_micros(float(&call.needs(0, "timestamp")?).ok_or_else(|| refuse("a timestamp must be a number"))?);
+    let timestamp = || {
+        seconds_to_micros(
+            float(&call.needs(0, "timestamp")?)
+                .ok_or_else(|| refuse("a timestamp must be a number"))?,
+        )
+    };
     let weekday = i64::from(clock.weekday().to_monday_zero_offset());
     Ok(match method {
-        "strftime" => strftime(clock, this.zone(), &call.text(0, "format")?.unwrap_or_else(|| "%c".into())).into(),
+        "strftime" => {
+            strftime(clock, this.zone(), &call.text(0, "format")?.unwrap_or_else(|| "%c".into()))
+                .into()
+        }
         "isoformat" => {
             let separator = call.text(0, "sep")?.unwrap_or_else(|| "T".into());
-            let timespec = call.text(usize::from(is_datetime), "timespec")?.unwrap_or_else(|| "auto".into());
-            this.isoformat(&separator, &timespec).ok_or_else(|| refuse(format!("Unknown timespec value '{timespec}'")))?.into()
+            let timespec =
+                call.text(usize::from(is_datetime), "timespec")?.unwrap_or_else(|| "auto".into());
+            this.isoformat(&separator, &timespec)
+                .ok_or_else(|| refuse(format!("Unknown timespec value '{timespec}'")))?
+                .into()
         }
         "replace" => object(replace(this, clock, call)?),
         "utcoffset" => this.zone().map(|zone| object(Temporal::Delta(zone.offset_micros()))).into(),
@@ -45,10 +60,16 @@ pub(super) fn call(this: &Temporal, method: &str, call: &Call) -> Result<JinjaVa
         "ctime" => strftime(clock, None, "%c").into(),
         "weekday" => weekday.into(),
         "isoweekday" => (weekday + 1).into(),
-        "toordinal" => (epoch_micros(clock).div_euclid(MICROS_PER_DAY) as i64 + EPOCH_ORDINAL).into(),
+        "toordinal" => {
+            (epoch_micros(clock).div_euclid(MICROS_PER_DAY) as i64 + EPOCH_ORDINAL).into()
+        }
         "isocalendar" => {
             let week = clock.iso_week_date();
-            JinjaValue::from_object(NamedTuple(vec![("year", week.year().into()), ("week", week.week().into()), ("weekday", weekday + 1)]))
+            JinjaValue::from_object(NamedTuple(vec![
+                ("year", week.year().into()),
+                ("week", week.week().into()),
+                ("weekday", weekday + 1),
+            ]))
         }
         "timetuple" => JinjaValue::from_object(time_tuple(clock)),
         "timestamp" => (unix_micros(clock, this.zone()) as f64 / 1e6).into(),
@@ -56,9 +77,16 @@ pub(super) fn call(this: &Temporal, method: &str, call: &Call) -> Result<JinjaVa
         "time" => object(Temporal::Time(clock.time())),
         "astimezone" => {
             let instant = unix_micros(clock, this.zone());
-            object(at_instant(instant, Some(zone_argument(call, 0, "tz")?.unwrap_or_else(|| local_zone::at_instant(instant))))?)
+            object(at_instant(
+                instant,
+                Some(
+                    zone_argument(call, 0, "tz")?
+                        .unwrap_or_else(|| local_zone::at_instant(instant)),
+                ),
+            )?)
         }
-        // Templates cannot name the classes, so they call class methods on an instance: `now().fromtimestamp(0)`.
+        // Templates cannot name the classes, so they call class methods on an instance:
+        // `now().fromtimestamp(0)`.
         _ => object(with_type_of(
             this,
             match method {
@@ -66,11 +94,16 @@ pub(super) fn call(this: &Temporal, method: &str, call: &Call) -> Result<JinjaVa
                 "utcnow" => naive(read_clock()?)?,
                 "fromtimestamp" => at_instant(timestamp()?, zone_argument(call, 1, "tz")?)?,
                 "utcfromtimestamp" => naive(timestamp()?)?,
-                "fromordinal" => naive((i128::from(call.int(0, "ordinal")?.unwrap_or(0)) - i128::from(EPOCH_ORDINAL)) * MICROS_PER_DAY)?,
-                "strptime" => parse::strptime(&text(0, "date_string")?, &text(1, "format")?).map_err(refuse)?,
+                "fromordinal" => naive(
+                    (i128::from(call.int(0, "ordinal")?.unwrap_or(0)) - i128::from(EPOCH_ORDINAL))
+                        * MICROS_PER_DAY,
+                )?,
+                "strptime" => parse::strptime(&text(0, "date_string")?, &text(1, "format")?)
+                    .map_err(refuse)?,
                 "fromisoformat" => {
                     let text = text(0, "date_string")?;
-                    parse::timestamp(&text).ok_or_else(|| refuse(format!("Invalid isoformat string: '{text}'")))?
+                    parse::timestamp(&text)
+                        .ok_or_else(|| refuse(format!("Invalid isoformat string: '{text}'")))?
                 }
                 _ => return Err(ErrorKind::UnknownMethod.into()),
             },
@@ -89,26 +122,35 @@ fn with_type_of(model: &Temporal, value: Temporal) -> Temporal {
 }
 
 fn naive(epoch_micros: i128) -> Result<Temporal, Error> {
-    from_epoch_micros(epoch_micros).map(|clock| Temporal::DateTime(clock, None)).ok_or_else(out_of_range)
+    from_epoch_micros(epoch_micros)
+        .map(|clock| Temporal::DateTime(clock, None))
+        .ok_or_else(out_of_range)
 }
 
 /// Returns the datetime at a Unix time in a zone. Without a zone, it is naive local time.
 fn at_instant(unix_micros: i128, zone: Option<Zone>) -> Result<Temporal, Error> {
-    let clock =
-        zone.as_ref().map_or_else(|| local_zone::clock_at(unix_micros), |zone| from_epoch_micros(unix_micros + zone.offset_micros()));
+    let clock = zone.as_ref().map_or_else(
+        || local_zone::clock_at(unix_micros),
+        |zone| from_epoch_micros(unix_micros + zone.offset_micros()),
+    );
     clock.map(|clock| Temporal::DateTime(clock, zone)).ok_or_else(out_of_range)
 }
 
 fn zone_argument(call: &Call, position: usize, name: &str) -> Result<Option<Zone>, Error> {
-    let Some(value) = call.arg(position, name).filter(|value| !value.is_none()) else { return Ok(None) };
+    let Some(value) = call.arg(position, name).filter(|value| !value.is_none()) else {
+        return Ok(None);
+    };
     match of(value) {
         Some(Temporal::Zone(zone)) => Ok(Some(zone.clone())),
-        _ => Err(refuse(format!("the argument `{name}` must be None or the `tzinfo` of a datetime"))),
+        _ => {
+            Err(refuse(format!("the argument `{name}` must be None or the `tzinfo` of a datetime")))
+        }
     }
 }
 
 fn replace(this: &Temporal, clock: DateTime, call: &Call) -> Result<Temporal, Error> {
-    const FIELDS: [&str; 8] = ["year", "month", "day", "hour", "minute", "second", "microsecond", "tzinfo"];
+    const FIELDS: [&str; 8] =
+        ["year", "month", "day", "hour", "minute", "second", "microsecond", "tzinfo"];
     let names = match this {
         Temporal::Date(_) => &FIELDS[..3],
         Temporal::Time(_) => &FIELDS[3..7],
@@ -122,15 +164,34 @@ fn replace(this: &Temporal, clock: DateTime, call: &Call) -> Result<Temporal, Er
         return Err(refuse(format!("replace() got an unexpected keyword argument '{name}'")));
     }
     let position = |name: &str| names.iter().position(|own| *own == name).unwrap_or(usize::MAX);
-    let field = |name: &str, current: i64| call.int(position(name), name).map(|given| given.unwrap_or(current));
-    let small = |name: &str, current: i8| i8::try_from(field(name, current.into())?).map_err(|_| out_of_range());
-    let year = i16::try_from(field("year", clock.year().into())?).ok().filter(|year| *year >= 1).ok_or_else(out_of_range)?;
-    let nanos = field("microsecond", microsecond(clock.time()).into())?.saturating_mul(1000).try_into().map_err(|_| out_of_range())?;
+    let field = |name: &str, current: i64| {
+        call.int(position(name), name).map(|given| given.unwrap_or(current))
+    };
+    let small = |name: &str, current: i8| {
+        i8::try_from(field(name, current.into())?).map_err(|_| out_of_range())
+    };
+    let year = i16::try_from(field("year", clock.year().into())?)
+        .ok()
+        .filter(|year| *year >= 1)
+        .ok_or_else(out_of_range)?;
+    let nanos = field("microsecond", microsecond(clock.time()).into())?
+        .saturating_mul(1000)
+        .try_into()
+        .map_err(|_| out_of_range())?;
     let (month, day) = (small("month", clock.month())?, small("day", clock.day())?);
-    let (hour, minute, second) = (small("hour", clock.hour())?, small("minute", clock.minute())?, small("second", clock.second())?);
-    let replaced = DateTime::new(year, month, day, hour, minute, second, nanos).map_err(|e| refuse(e.to_string()))?;
+    let (hour, minute, second) = (
+        small("hour", clock.hour())?,
+        small("minute", clock.minute())?,
+        small("second", clock.second())?,
+    );
+    let replaced = DateTime::new(year, month, day, hour, minute, second, nanos)
+        .map_err(|e| refuse(e.to_string()))?;
     let replaces_zone = call.arg(position("tzinfo"), "tzinfo").is_some();
-    let zone = if replaces_zone { zone_argument(call, position("tzinfo"), "tzinfo")? } else { this.zone().cloned() };
+    let zone = if replaces_zone {
+        zone_argument(call, position("tzinfo"), "tzinfo")?
+    } else {
+        this.zone().cloned()
+    };
     Ok(with_type_of(this, Temporal::DateTime(replaced, zone)))
 }
 

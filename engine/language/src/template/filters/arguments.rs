@@ -63,7 +63,10 @@ const KEYWORD_ARGUMENTS: &[(&str, &[&str])] = &[
     ("random", &["start", "step", "seed"]),
     ("regex_escape", &["re_type"]),
     ("regex_findall", &["regex", "multiline", "ignorecase"]),
-    ("regex_replace", &["pattern", "replacement", "ignorecase", "multiline", "count", "mandatory_count"]),
+    (
+        "regex_replace",
+        &["pattern", "replacement", "ignorecase", "multiline", "count", "mandatory_count"],
+    ),
     ("rekey_on_member", &["key", "duplicates"]),
     ("replace", &["old", "new", "count"]),
     ("reverse", &[]),
@@ -109,8 +112,17 @@ pub(crate) fn refuse_unknown(filter: &str, call: &Call) -> Result<(), Error> {
     if call.named.is_empty() {
         return Ok(());
     }
-    let Some((_, known)) = KEYWORD_ARGUMENTS.iter().find(|(name, _)| *name == filter) else { return Ok(()) };
-    let Some((wrong, _)) = call.named.iter().find(|(name, _)| !known.contains(&name.as_str())) else { return Ok(()) };
-    let has = if known.is_empty() { "takes none by name".to_owned() } else { format!("has {}", known.join(", ")) };
+    let Some((_, known)) = KEYWORD_ARGUMENTS.iter().find(|(name, _)| *name == filter) else {
+        return Ok(());
+    };
+    let Some((wrong, _)) = call.named.iter().find(|(name, _)| !known.contains(&name.as_str()))
+    else {
+        return Ok(());
+    };
+    let has = if known.is_empty() {
+        "takes none by name".to_owned()
+    } else {
+        format!("has {}", known.join(", "))
+    };
     Err(refuse(format!("{filter}() got an unexpected keyword argument '{wrong}': it {has}")))
 }

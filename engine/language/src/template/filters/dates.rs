@@ -16,7 +16,8 @@ pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[("to_datetime", |_, c
 
 /// Returns the wall-clock time at a Unix time, in UTC or in the controller's zone.
 fn clock_at(unix_micros: i128, utc: bool) -> Result<DateTime, Error> {
-    if utc { from_epoch_micros(unix_micros) } else { local_zone::clock_at(unix_micros) }.ok_or_else(out_of_range)
+    if utc { from_epoch_micros(unix_micros) } else { local_zone::clock_at(unix_micros) }
+        .ok_or_else(out_of_range)
 }
 
 /// Implements `now(utc=False, fmt=None)`. The datetime is naive, even in UTC.
@@ -39,16 +40,26 @@ fn strftime(value: &Value, call: &Call) -> Result<Value, Error> {
     let unix_micros = match call.data(0, "second")? {
         None | Some(Value::Null) => read_clock()?,
         Some(given) => {
-            let invalid = || refuse(format!("Invalid value for epoch value ({given}): seconds since 1970 are needed"));
+            let invalid = || {
+                refuse(format!(
+                    "Invalid value for epoch value ({given}): seconds since 1970 are needed"
+                ))
+            };
             seconds_to_micros(float(&given).ok_or_else(invalid)?)?
         }
     };
     let utc = call.flag(1, "utc")?;
     // Ansible's local time is naive, so `%Z` and `%z` print nothing for it.
-    Ok(Value::from(strftime::strftime(clock_at(unix_micros, utc)?, utc.then_some(&Zone::UTC), &value.to_string())))
+    Ok(Value::from(strftime::strftime(
+        clock_at(unix_micros, utc)?,
+        utc.then_some(&Zone::UTC),
+        &value.to_string(),
+    )))
 }
 
 fn to_datetime(call: &Call) -> Result<JinjaValue, Error> {
     let format = call.text(0, "format")?.unwrap_or_else(|| "%Y-%m-%d %H:%M:%S".into());
-    parse::strptime(&argument(&call.value)?.to_string(), &format).map(JinjaValue::from_object).map_err(refuse)
+    parse::strptime(&argument(&call.value)?.to_string(), &format)
+        .map(JinjaValue::from_object)
+        .map_err(refuse)
 }

@@ -24,10 +24,14 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
 /// arguments set those lengths in days, and default to 30 and 365.
 fn unit_millis(unit: &str, call: &Call) -> Result<Option<f64>, Error> {
     const DAY: f64 = 86_400_000.0;
-    let given =
-        |name: &str, other: f64| Ok::<_, Error>(call.data(usize::MAX, name)?.as_ref().and_then(call_arguments::float).unwrap_or(other));
+    let given = |name: &str, other: f64| {
+        Ok::<_, Error>(
+            call.data(usize::MAX, name)?.as_ref().and_then(call_arguments::float).unwrap_or(other),
+        )
+    };
     let long = unit.len() > 1;
-    let plural = unit.strip_suffix('s').filter(|u| long && !u.is_empty() && *u != "m").unwrap_or(unit);
+    let plural =
+        unit.strip_suffix('s').filter(|u| long && !u.is_empty() && *u != "m").unwrap_or(unit);
     Ok(Some(match plural {
         "ms" | "msec" | "msecond" | "millisecond" => 1.0,
         "s" | "sec" | "second" => 1000.0,
@@ -43,7 +47,8 @@ fn unit_millis(unit: &str, call: &Call) -> Result<Option<f64>, Error> {
 
 /// Parses a duration such as `1h 30m` and returns it as a float in `unit`.
 fn convert_duration(value: &Value, call: &Call, unit: &str) -> Result<Value, Error> {
-    let unknown = |unit: &str| refuse(format!("`{unit}` is no unit of time (ms, s, m, h, d, w, mo, y)"));
+    let unknown =
+        |unit: &str| refuse(format!("`{unit}` is no unit of time (ms, s, m, h, d, w, mo, y)"));
     let into = unit_millis(&unit.to_lowercase(), call)?.ok_or_else(|| unknown(unit))?;
     let text = value.to_string();
     let mut total = 0.0;

@@ -12,7 +12,13 @@ use minijinja::Error;
 use protocol::value::Value;
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
-    ("ipaddr", |v, c| query_addresses(v, c, c.int(1, "version")?.filter(|version| *version != 0).map(|version| version == 6))),
+    ("ipaddr", |v, c| {
+        query_addresses(
+            v,
+            c,
+            c.int(1, "version")?.filter(|version| *version != 0).map(|version| version == 6),
+        )
+    }),
     ("ipv4", |v, c| query_addresses(v, c, Some(false))),
     ("ipv6", |v, c| query_addresses(v, c, Some(true))),
     ("ipwrap", |v, _| Ok(wrapped(v))),
@@ -21,13 +27,19 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("ipmath", |v, c| {
         let by = c.needs(0, "amount")?;
         let by = int(&by).ok_or_else(|| refuse(format!("ipmath adds a whole number, not {by}")))?;
-        let sum = needed(v)?.moved(by.into()).ok_or_else(|| refuse(format!("{v} and {by} is no address")))?;
+        let sum = needed(v)?
+            .moved(by.into())
+            .ok_or_else(|| refuse(format!("{v} and {by} is no address")))?;
         Ok(Value::from(sum.host()))
     }),
     ("next_nth_usable", |v, c| Ok(nth_usable(v, c, 1)?.map_or(Value::Null, Value::from))),
     ("previous_nth_usable", |v, c| Ok(nth_usable(v, c, -1)?.map_or(Value::Null, Value::from))),
-    ("network_in_network", |v, c| Ok(Value::Bool(needed(v)?.holds(&needed(&c.needs(0, "test")?)?)))),
-    ("network_in_usable", |v, c| Ok(Value::Bool(usable_in(&needed(v)?, &needed(&c.needs(0, "test")?)?)))),
+    ("network_in_network", |v, c| {
+        Ok(Value::Bool(needed(v)?.holds(&needed(&c.needs(0, "test")?)?)))
+    }),
+    ("network_in_usable", |v, c| {
+        Ok(Value::Bool(usable_in(&needed(v)?, &needed(&c.needs(0, "test")?)?)))
+    }),
     ("reduce_on_network", |v, c| {
         let network = needed(&c.needs(0, "network")?)?;
         let inside = |v: &&Value| parsed(v).is_some_and(|a| network.holds(&a));
@@ -65,7 +77,10 @@ fn needed(value: &Value) -> Result<Address, Error> {
 /// that do not match. `v6` restricts the input to IPv6 (true) or IPv4 (false).
 fn query_addresses(value: &Value, call: &Call, v6: Option<bool>) -> Result<Value, Error> {
     if let Some(items) = value.as_list() {
-        let answers = items.iter().map(|item| query_addresses(item, call, v6)).collect::<Result<Vec<_>, _>>()?;
+        let answers = items
+            .iter()
+            .map(|item| query_addresses(item, call, v6))
+            .collect::<Result<Vec<_>, _>>()?;
         return Ok(Value::list(answers.into_iter().filter(Value::truthy)));
     }
     let address = match v6 {
@@ -75,7 +90,10 @@ fn query_addresses(value: &Value, call: &Call, v6: Option<bool>) -> Result<Value
     };
     let query = call.text(0, "query")?.unwrap_or_default();
     let Some(address) = address else { return Ok(Value::Bool(false)) };
-    let original = value.as_str().filter(|text| text.contains(['.', ':'])).map_or_else(|| address.with_prefix(), str::to_owned);
+    let original = value
+        .as_str()
+        .filter(|text| text.contains(['.', ':']))
+        .map_or_else(|| address.with_prefix(), str::to_owned);
     queries::answer(&address, &original, &query)
 }
 
@@ -83,13 +101,16 @@ fn query_addresses(value: &Value, call: &Call, v6: Option<bool>) -> Result<Value
 fn wrapped(value: &Value) -> Value {
     match value {
         Value::List(items) => Value::list(items.iter().map(wrapped)),
-        _ => parsed(value).map_or_else(|| value.clone(), |address| Value::from(queries::wrapped(&address))),
+        _ => parsed(value)
+            .map_or_else(|| value.clone(), |address| Value::from(queries::wrapped(&address))),
     }
 }
 
 fn nthhost(value: &Value, call: &Call) -> Result<Value, Error> {
     let index = call.int(0, "query")?.unwrap_or(0);
-    Ok(parsed(value).and_then(|a| a.nth(index)).map_or(Value::Bool(false), |a| Value::from(a.host())))
+    Ok(parsed(value)
+        .and_then(|a| a.nth(index))
+        .map_or(Value::Bool(false), |a| Value::from(a.host())))
 }
 
 /// Implements `next_nth_usable` (`sign` 1) and `previous_nth_usable` (`sign` -1). Returns `None` if
@@ -116,7 +137,11 @@ fn ipsubnet(value: &Value, call: &Call) -> Result<Value, Error> {
     let Ok(prefix) = query.parse::<u32>() else {
         let network = needed(&Value::from(query))?;
         if !network.holds(&a) {
-            return Err(refuse(format!("{} is not in the subnet {}", a.subnet(), network.subnet())));
+            return Err(refuse(format!(
+                "{} is not in the subnet {}",
+                a.subnet(),
+                network.subnet()
+            )));
         }
         let position = (a.first() - network.first()).checked_shr(a.bits() - a.prefix).unwrap_or(0);
         return Ok(Value::from((position + 1).to_string()));
@@ -128,15 +153,25 @@ fn ipsubnet(value: &Value, call: &Call) -> Result<Value, Error> {
     if prefix < a.prefix {
         // Only a single address has numbered supernets.
         if let Some(index) = index.filter(|_| a.host_mask() > 0) {
-            return Ok(if index == 0 { Value::from(format!("{}/{prefix}", a.written(a.first()))) } else { Value::Bool(false) });
+            return Ok(if index == 0 {
+                Value::from(format!("{}/{prefix}", a.written(a.first())))
+            } else {
+                Value::Bool(false)
+            });
         }
-        let prefix = i64::from(prefix) + index.map_or(0, |i| if i < 0 { i64::from(a.prefix - prefix) + i } else { i });
+        let prefix = i64::from(prefix)
+            + index.map_or(0, |i| if i < 0 { i64::from(a.prefix - prefix) + i } else { i });
         let wider = u32::try_from(prefix).ok().filter(|p| *p < a.prefix);
-        return Ok(wider.map_or(Value::Bool(false), |prefix| Value::from(Address { prefix, ..a }.subnet())));
+        return Ok(wider
+            .map_or(Value::Bool(false), |prefix| Value::from(Address { prefix, ..a }.subnet())));
     }
     let count = 1u128.checked_shl(prefix - a.prefix).unwrap_or(u128::MAX);
     let Some(index) = index else { return Ok(Value::from(count.to_string())) };
-    let at = if index < 0 { count.checked_sub(index.unsigned_abs().into()) } else { u128::try_from(index).ok() };
+    let at = if index < 0 {
+        count.checked_sub(index.unsigned_abs().into())
+    } else {
+        u128::try_from(index).ok()
+    };
     let Some(at) = at.filter(|at| *at < count) else { return Ok(Value::Bool(false)) };
     let first = a.first() + at.checked_shl(a.bits() - prefix).unwrap_or(0);
     Ok(Value::from(Address { value: first, prefix, ..a }.subnet()))
@@ -145,12 +180,15 @@ fn ipsubnet(value: &Value, call: &Call) -> Result<Value, Error> {
 /// Merges networks into the shortest equivalent list. With `span`, returns the single network that
 /// contains them all.
 fn cidr_merge(value: &Value, call: &Call) -> Result<Value, Error> {
-    let mut all = value.as_list().unwrap_or_default().iter().map(needed).collect::<Result<Vec<_>, _>>()?;
+    let mut all =
+        value.as_list().unwrap_or_default().iter().map(needed).collect::<Result<Vec<_>, _>>()?;
     all.sort_by_key(|a| (a.is_v6, a.first(), a.prefix));
     match call.text(0, "action")?.as_deref() {
         None | Some("merge") => {}
         Some("span") => return span(&all).map(Value::from),
-        Some(other) => return Err(refuse(format!("cidr_merge does `merge` or `span`, not `{other}`"))),
+        Some(other) => {
+            return Err(refuse(format!("cidr_merge does `merge` or `span`, not `{other}`")));
+        }
     }
     let mut merged: Vec<Address> = Vec::new();
     for next in all {
@@ -160,7 +198,8 @@ fn cidr_merge(value: &Value, call: &Call) -> Result<Value, Error> {
         merged.push(Address { value: next.first(), is_bare: false, ..next });
         while let [.., left, right] = merged.as_slice() {
             let wider = Address { prefix: left.prefix.saturating_sub(1), ..*left };
-            let halves = left.prefix == right.prefix && left.prefix > 0 && left.first() != right.first();
+            let halves =
+                left.prefix == right.prefix && left.prefix > 0 && left.first() != right.first();
             if !(halves && wider.first() == left.first() && wider.holds(right)) {
                 break;
             }
@@ -176,6 +215,11 @@ fn span(sorted: &[Address]) -> Result<String, Error> {
     let (Some(first), Some(last)) = (sorted.first(), sorted.iter().max_by_key(|a| a.last())) else {
         return Err(refuse("cidr_merge needs networks to span"));
     };
-    let holding = (0..=first.prefix).rev().map(|prefix| Address { prefix, ..*first }).find(|wider| wider.holds(last));
-    holding.map(|a| a.subnet()).ok_or_else(|| refuse("cidr_merge cannot span IPv4 and IPv6 at once"))
+    let holding = (0..=first.prefix)
+        .rev()
+        .map(|prefix| Address { prefix, ..*first })
+        .find(|wider| wider.holds(last));
+    holding
+        .map(|a| a.subnet())
+        .ok_or_else(|| refuse("cidr_merge cannot span IPv4 and IPv6 at once"))
 }

@@ -55,23 +55,33 @@ const DOMAIN_ERROR: &str = "math domain error";
 
 /// Fails, as Python's `math` does, if finite operands produced an infinite result or NaN.
 fn real_result(result: f64, operands: [f64; 2]) -> Result<Value, Error> {
-    if result.is_finite() || !operands.iter().all(|x| x.is_finite()) { Ok(Value::Float(result)) } else { Err(refuse(DOMAIN_ERROR)) }
+    if result.is_finite() || !operands.iter().all(|x| x.is_finite()) {
+        Ok(Value::Float(result))
+    } else {
+        Err(refuse(DOMAIN_ERROR))
+    }
 }
 
 /// Converts a value to `f64`. Fails for anything but a number, including numeric strings.
 fn number(value: &Value) -> Result<f64, Error> {
     match value {
-        Value::Str(_) if value.as_big_integer().is_none() => Err(refuse(format!("a number is needed here, not the text {value}"))),
-        other => float(other).ok_or_else(|| refuse(format!("a number is needed here, not {}", other.type_name()))),
+        Value::Str(_) if value.as_big_integer().is_none() => {
+            Err(refuse(format!("a number is needed here, not the text {value}")))
+        }
+        other => float(other)
+            .ok_or_else(|| refuse(format!("a number is needed here, not {}", other.type_name()))),
     }
 }
 
 /// Converts a value to `f64` as `number` does, with an error that names the filter.
 fn only_number(filter: &str, value: &Value) -> Result<f64, Error> {
-    number(value).map_err(|_| refuse(format!("{filter}() can only be used on numbers, not {}", value.python_type())))
+    number(value).map_err(|_| {
+        refuse(format!("{filter}() can only be used on numbers, not {}", value.python_type()))
+    })
 }
 
-/// Jinja's `int`: a string that is not an integer in `base` is tried as a float before `default` applies.
+/// Jinja's `int`: a string that is not an integer in `base` is tried as a float before `default`
+/// applies.
 fn to_int(value: &Value, call: &Call) -> Result<Value, Error> {
     let default = call.data(0, "default")?.unwrap_or(Value::Int(0));
     let base = u32::try_from(call.int(1, "base")?.unwrap_or(10)).unwrap_or(u32::MAX);
@@ -110,9 +120,13 @@ fn to_bool(value: &Value, _: &Call) -> Result<Value, Error> {
 fn warn_of_invalid_boolean(word: &str) {
     let Some(frame) = Frame::running().filter(|_| !is_guess()) else { return };
     // A longer word may be a password that is not marked as secret.
-    let may_quote = !taint::current().secret && word.len() == 1 && word.chars().all(char::is_alphanumeric);
-    let subject = if may_quote { format!("`{word}`") } else { "a string that is not a boolean".to_owned() };
-    frame.engine().warn(format!("the `bool` filter treats {subject} as false; only `true`, `yes`, `on` and `1` are true"));
+    let may_quote =
+        !taint::current().secret && word.len() == 1 && word.chars().all(char::is_alphanumeric);
+    let subject =
+        if may_quote { format!("`{word}`") } else { "a string that is not a boolean".to_owned() };
+    frame.engine().warn(format!(
+        "the `bool` filter treats {subject} as false; only `true`, `yes`, `on` and `1` are true"
+    ));
 }
 
 fn round(value: &Value, call: &Call) -> Result<Value, Error> {
@@ -124,7 +138,11 @@ fn round(value: &Value, call: &Call) -> Result<Value, Error> {
         _ => {}
     }
     if let Some(whole) = integers::from_data(value) {
-        return integers::to_data(if digits >= 0 { whole } else { round_to_power_of_ten(&whole, places) });
+        return integers::to_data(if digits >= 0 {
+            whole
+        } else {
+            round_to_power_of_ten(&whole, places)
+        });
     }
     let x = number(value)?;
     let places = places.min(MAX_FLOAT_DECIMALS);
@@ -136,7 +154,9 @@ fn round(value: &Value, call: &Call) -> Result<Value, Error> {
         Some(_) if digits >= 0 => Ok(Value::Float(round_half_even(x, places as usize))),
         Some(whole) => {
             // One more digit records whether there is a fraction, which breaks a tie.
-            let magnitude = round_to_power_of_ten(&(whole.abs() * 10 + u8::from(x.fract() != 0.0)), places + 1) / 10;
+            let magnitude =
+                round_to_power_of_ten(&(whole.abs() * 10 + u8::from(x.fract() != 0.0)), places + 1)
+                    / 10;
             Ok(Value::Float(integers::to_float(&magnitude)?.copysign(x)))
         }
     }
@@ -145,7 +165,10 @@ fn round(value: &Value, call: &Call) -> Result<Value, Error> {
 /// Rounds up or down as Jinja does: it scales the number, rounds to an integer, and scales back.
 fn round_towards(value: &Value, digits: i64, direction: fn(f64) -> f64) -> Result<f64, Error> {
     let x = number(value)?;
-    let digits = i32::try_from(digits).ok().filter(|digits| digits.abs() <= f64::MAX_10_EXP).ok_or_else(integers::too_large)?;
+    let digits = i32::try_from(digits)
+        .ok()
+        .filter(|digits| digits.abs() <= f64::MAX_10_EXP)
+        .ok_or_else(integers::too_large)?;
     if digits < 0 {
         let scale = 10f64.powf(digits.into());
         // An integer has no negative zero.
@@ -155,7 +178,8 @@ fn round_towards(value: &Value, digits: i64, direction: fn(f64) -> f64) -> Resul
         return Ok(x);
     }
     let scale = BigInt::from(10).pow(digits.unsigned_abs());
-    integers::from_float(direction(x * integers::to_float(&scale)?)).map_or(Ok(x), |scaled| integers::quotient(&scaled, &scale))
+    integers::from_float(direction(x * integers::to_float(&scale)?))
+        .map_or(Ok(x), |scaled| integers::quotient(&scaled, &scale))
 }
 
 /// Rounds to a power of ten, ties to even.
@@ -184,9 +208,12 @@ fn sum(_: &Value, call: &Call) -> Result<Value, Error> {
         return Err(refuse("'NoneType' object is not iterable"));
     }
     for item in sequences::items(&call.value)? {
-        let part = argument(&path.map_or_else(|| Ok(item.clone()), |path| attribute(&item, path))?)?;
+        let part =
+            argument(&path.map_or_else(|| Ok(item.clone()), |path| attribute(&item, path))?)?;
         total = match (&total, &part) {
-            (a, b) if let (Some(a), Some(b)) = (integers::from_data(a), integers::from_data(b)) => integers::to_data(a + b)?,
+            (a, b) if let (Some(a), Some(b)) = (integers::from_data(a), integers::from_data(b)) => {
+                integers::to_data(a + b)?
+            }
             (Value::List(a), Value::List(b)) => Value::list(a.iter().chain(b.iter()).cloned()),
             (Value::Float(a), Value::Float(b)) => {
                 let (larger, smaller) = if a.abs() >= b.abs() { (a, b) } else { (b, a) };
@@ -207,7 +234,8 @@ const UNITS: [&str; 9] = ["", "K", "M", "G", "T", "P", "E", "Z", "Y"];
 fn human_readable(value: &Value, call: &Call) -> Result<Value, Error> {
     let bits = call.flag(0, "isbits")?;
     let wanted = call.text(1, "unit")?.map(|u| u.to_uppercase());
-    let size = float(value).ok_or_else(|| refuse(format!("human_readable() failed on bad input: {value}")))?;
+    let size = float(value)
+        .ok_or_else(|| refuse(format!("human_readable() failed on bad input: {value}")))?;
     let base = if bits { "b" } else { "B" };
     for (i, unit) in UNITS.iter().enumerate().rev() {
         let limit = 1024f64.powi(i as i32);
@@ -221,7 +249,10 @@ fn human_readable(value: &Value, call: &Call) -> Result<Value, Error> {
                 0 => "Bytes".to_owned(),
                 _ => format!("{unit}{base}"),
             };
-            return Ok(Value::from(format!("{} {name}", format!("{:.2}", size / limit).to_lowercase())));
+            return Ok(Value::from(format!(
+                "{} {name}",
+                format!("{:.2}", size / limit).to_lowercase()
+            )));
         }
     }
     Err(refuse(format!("{} is no unit of size", wanted.unwrap_or_default())))
@@ -236,7 +267,19 @@ fn human_to_bytes(value: &Value, call: &Call) -> Result<Value, Error> {
         "" => call.text(0, "default_unit")?.unwrap_or_default(),
         unit => unit.to_owned(),
     };
-    let letter = unit.to_uppercase().chars().next().filter(|c| *c != 'B').map(String::from).unwrap_or_default();
-    let power = UNITS.iter().position(|u| *u == letter).ok_or_else(|| refuse(format!("{unit} is no unit of size")))?;
-    integers::to_data(integers::from_float((size * 1024f64.powi(power as i32)).round_ties_even()).ok_or_else(integers::too_large)?)
+    let letter = unit
+        .to_uppercase()
+        .chars()
+        .next()
+        .filter(|c| *c != 'B')
+        .map(String::from)
+        .unwrap_or_default();
+    let power = UNITS
+        .iter()
+        .position(|u| *u == letter)
+        .ok_or_else(|| refuse(format!("{unit} is no unit of size")))?;
+    integers::to_data(
+        integers::from_float((size * 1024f64.powi(power as i32)).round_ties_even())
+            .ok_or_else(integers::too_large)?,
+    )
 }

@@ -54,7 +54,9 @@ impl Scheme {
             "sha512" | "sha512_crypt" => Scheme::Sha512,
             "blowfish" | "bcrypt" => Scheme::Bcrypt,
             other => {
-                return Err(refuse(format!("{other} is not in the list of supported passlib algorithms: md5, blowfish, sha256, sha512")));
+                return Err(refuse(format!(
+                    "{other} is not in the list of supported passlib algorithms: md5, blowfish, sha256, sha512"
+                )));
             }
         })
     }
@@ -71,7 +73,8 @@ impl Scheme {
     pub(crate) fn salt(self) -> Result<String, Error> {
         use_volatile("a random salt");
         let mut bytes = [0u8; 16];
-        let read = std::fs::File::open("/dev/urandom").and_then(|mut f| std::io::Read::read_exact(&mut f, &mut bytes));
+        let read = std::fs::File::open("/dev/urandom")
+            .and_then(|mut f| std::io::Read::read_exact(&mut f, &mut bytes));
         read.map_err(|e| refuse(format!("cannot read /dev/urandom: {e}")))?;
         let text = BCRYPT.encode(bytes);
         Ok(text[..self.salt_length()].to_owned())
@@ -80,25 +83,52 @@ impl Scheme {
 
 /// Returns a password's crypt(3) hash, which is deterministic for a given salt, rounds and bcrypt
 /// `ident`. Fails if any of these is invalid.
-pub(crate) fn hashed(scheme: Scheme, password: &str, salt: &str, rounds: Option<i64>, ident: Option<&str>) -> Result<String, Error> {
+pub(crate) fn hashed(
+    scheme: Scheme,
+    password: &str,
+    salt: &str,
+    rounds: Option<i64>,
+    ident: Option<&str>,
+) -> Result<String, Error> {
     let most = scheme.salt_length();
     if !salt.bytes().all(|b| b.is_ascii_alphanumeric() || b"./".contains(&b)) {
-        return Err(refuse("Could not hash the secret: a salt has only letters, digits, `.` and `/`"));
+        return Err(refuse(
+            "Could not hash the secret: a salt has only letters, digits, `.` and `/`",
+        ));
     }
     if salt.len() > most || (scheme == Scheme::Bcrypt && salt.len() != most) {
         let much = if scheme == Scheme::Bcrypt { "exactly" } else { "at most" };
-        return Err(refuse(format!("Could not hash the secret: the salt must have {much} {most} characters, this one has {}", salt.len())));
+        return Err(refuse(format!(
+            "Could not hash the secret: the salt must have {much} {most} characters, this one has {}",
+            salt.len()
+        )));
     }
     let within = |range: std::ops::RangeInclusive<u32>, usual: u32| match rounds {
         None => Ok(usual),
         Some(given) => u32::try_from(given).ok().filter(|r| range.contains(r)).ok_or_else(|| {
-            refuse(format!("Could not hash the secret: the rounds must be {} to {}, not {given}", range.start(), range.end()))
+            refuse(format!(
+                "Could not hash the secret: the rounds must be {} to {}, not {given}",
+                range.start(),
+                range.end()
+            ))
         }),
     };
     Ok(match scheme {
         Scheme::Md5 => crypt::md5(password, salt),
-        Scheme::Sha256 => crypt::sha(&ring::digest::SHA256, "5", password, salt, within(1000..=999_999_999, 535_000)?),
-        Scheme::Sha512 => crypt::sha(&ring::digest::SHA512, "6", password, salt, within(1000..=999_999_999, 656_000)?),
+        Scheme::Sha256 => crypt::sha(
+            &ring::digest::SHA256,
+            "5",
+            password,
+            salt,
+            within(1000..=999_999_999, 535_000)?,
+        ),
+        Scheme::Sha512 => crypt::sha(
+            &ring::digest::SHA512,
+            "6",
+            password,
+            salt,
+            within(1000..=999_999_999, 656_000)?,
+        ),
         Scheme::Bcrypt => bcrypt(password, salt, within(4..=31, 12)?, ident.unwrap_or("2b"))?,
     })
 }
@@ -118,7 +148,11 @@ fn bcrypt(password: &str, salt: &str, rounds: u32, ident: &str) -> Result<String
 
 /// Generates a random password of `length` characters from an alphabet. The result is deterministic
 /// if a seed is given.
-pub(crate) fn generated(alphabet: &[char], length: usize, seed: Option<&Value>) -> Result<String, Error> {
+pub(crate) fn generated(
+    alphabet: &[char],
+    length: usize,
+    seed: Option<&Value>,
+) -> Result<String, Error> {
     if alphabet.is_empty() {
         return Err(refuse("there are no characters to make a password of"));
     }
@@ -132,12 +166,15 @@ pub(crate) fn generated(alphabet: &[char], length: usize, seed: Option<&Value>) 
 fn from_urandom(alphabet: &[char], length: usize) -> Result<String, Error> {
     use_volatile("a random password");
     use std::io::Read;
-    let mut source = std::fs::File::open("/dev/urandom").map_err(|e| refuse(format!("cannot open /dev/urandom: {e}")))?;
+    let mut source = std::fs::File::open("/dev/urandom")
+        .map_err(|e| refuse(format!("cannot open /dev/urandom: {e}")))?;
     let limit = u32::MAX - u32::MAX % alphabet.len() as u32;
     let mut out = Vec::with_capacity(length);
     let mut word = [0u8; 4];
     while out.len() < length {
-        source.read_exact(&mut word).map_err(|e| refuse(format!("cannot read /dev/urandom: {e}")))?;
+        source
+            .read_exact(&mut word)
+            .map_err(|e| refuse(format!("cannot read /dev/urandom: {e}")))?;
         let word = u32::from_ne_bytes(word);
         if word < limit {
             out.push(alphabet[word as usize % alphabet.len()]);

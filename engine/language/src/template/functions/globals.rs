@@ -14,7 +14,8 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 /// Maximum number of items that `range` produces.
 const MAX_RANGE_ITEMS: i64 = 100_000;
 
-/// Registers the global names and functions, such as `omit`, `range` and `lookup`, in a Jinja environment.
+/// Registers the global names and functions, such as `omit`, `range` and `lookup`, in a Jinja
+/// environment.
 pub(crate) fn add(environment: &mut Environment<'static>) {
     environment.add_global("None", JinjaValue::from(()));
     environment.add_global("omit", OMIT);
@@ -30,19 +31,29 @@ pub(crate) fn add(environment: &mut Environment<'static>) {
         false => Ok(JinjaValue::from_object(Cycler { items: items.0, at: AtomicUsize::new(0) })),
     });
     environment.add_function("joiner", |separator: Option<String>| {
-        JinjaValue::from_object(Joiner { separator: separator.unwrap_or_else(|| ", ".into()), used: AtomicBool::new(false) })
+        JinjaValue::from_object(Joiner {
+            separator: separator.unwrap_or_else(|| ", ".into()),
+            used: AtomicBool::new(false),
+        })
     });
     environment.add_function("now", dates::now);
     environment.add_function("undef", |args: Rest<ValueOrKwargs>| -> Result<JinjaValue, Error> {
         let call = Call::function(args)?;
         let hint = call.text(0, "hint")?;
         let words = hint.unwrap_or_else(|| "Mandatory variable has not been overridden".into());
-        errors::missed_variable("undef", Some(crate::diagnostic::Diagnostic::new(crate::diagnostic::Kind::Undefined, words)));
+        errors::missed_variable(
+            "undef",
+            Some(crate::diagnostic::Diagnostic::new(crate::diagnostic::Kind::Undefined, words)),
+        );
         Ok(JinjaValue::UNDEFINED)
     });
-    environment.add_function("lookup", |args: Rest<ValueOrKwargs>| lookups::function(Call::function(args)?, false));
+    environment.add_function("lookup", |args: Rest<ValueOrKwargs>| {
+        lookups::function(Call::function(args)?, false)
+    });
     for name in ["query", "q"] {
-        environment.add_function(name, |args: Rest<ValueOrKwargs>| lookups::function(Call::function(args)?, true));
+        environment.add_function(name, |args: Rest<ValueOrKwargs>| {
+            lookups::function(Call::function(args)?, true)
+        });
     }
 }
 
@@ -78,13 +89,22 @@ impl Object for Cycler {
     }
     fn get_value(self: &Arc<Self>, key: &JinjaValue) -> Option<JinjaValue> {
         match key.as_str()? {
-            "current" => self.items.get(self.at.load(Ordering::Relaxed) % self.items.len()).cloned(),
+            "current" => {
+                self.items.get(self.at.load(Ordering::Relaxed) % self.items.len()).cloned()
+            }
             _ => None,
         }
     }
-    fn call_method(self: &Arc<Self>, _: &mut State<'_, '_>, method: &str, _: &[JinjaValue]) -> Result<JinjaValue, Error> {
+    fn call_method(
+        self: &Arc<Self>,
+        _: &mut State<'_, '_>,
+        method: &str,
+        _: &[JinjaValue],
+    ) -> Result<JinjaValue, Error> {
         match method {
-            "next" => Ok(self.items[self.at.fetch_add(1, Ordering::Relaxed) % self.items.len()].clone()),
+            "next" => {
+                Ok(self.items[self.at.fetch_add(1, Ordering::Relaxed) % self.items.len()].clone())
+            }
             "reset" => {
                 self.at.store(0, Ordering::Relaxed);
                 Ok(JinjaValue::from(()))
@@ -105,7 +125,15 @@ impl Object for Joiner {
     fn repr(self: &Arc<Self>) -> ObjectRepr {
         ObjectRepr::Plain
     }
-    fn call(self: &Arc<Self>, _: &mut State<'_, '_>, _: &[JinjaValue]) -> Result<JinjaValue, Error> {
-        Ok(if self.used.swap(true, Ordering::Relaxed) { JinjaValue::from(self.separator.as_str()) } else { JinjaValue::from("") })
+    fn call(
+        self: &Arc<Self>,
+        _: &mut State<'_, '_>,
+        _: &[JinjaValue],
+    ) -> Result<JinjaValue, Error> {
+        Ok(if self.used.swap(true, Ordering::Relaxed) {
+            JinjaValue::from(self.separator.as_str())
+        } else {
+            JinjaValue::from("")
+        })
     }
 }

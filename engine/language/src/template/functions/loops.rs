@@ -9,7 +9,8 @@ use minijinja::{Error, ErrorKind, State, Value as JinjaValue};
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
 
-/// Iterates over a list by index, as Python does, so that it sees the changes that the loop makes to the list.
+/// Iterates over a list by index, as Python does, so that it sees the changes that the loop makes
+/// to the list.
 struct ListIterator {
     list: Arc<List>,
     index: usize,
@@ -34,12 +35,16 @@ impl Iterator for ListIterator {
 /// Returns what a loop iterates over.
 pub(crate) fn iterable(value: JinjaValue) -> Result<JinjaValue, Error> {
     if let Some(list) = value.downcast_object::<List>() {
-        return Ok(JinjaValue::make_iterable(move || ListIterator { list: list.clone(), index: 0 }));
+        return Ok(JinjaValue::make_iterable(move || ListIterator {
+            list: list.clone(),
+            index: 0,
+        }));
     }
     if value.as_bytes().is_some() { sequences::items(&value).map(list) } else { Ok(value) }
 }
 
-/// The `loop` variable of a loop whose condition is evaluated item by item. See `syntax/rewrite/loops.rs` for how a template uses it.
+/// The `loop` variable of a loop whose condition is evaluated item by item. See
+/// `syntax/rewrite/loops.rs` for how a template uses it.
 #[derive(Debug)]
 struct FilteredLoop(Mutex<Progress>);
 
@@ -64,8 +69,15 @@ pub(crate) fn filtered(source: JinjaValue) -> Result<JinjaValue, Error> {
     if source.is_undefined() {
         return Err(ErrorKind::UndefinedError.into());
     }
-    let source = if source.downcast_object_ref::<List>().is_some() { source } else { list(sequences::items(&source)?) };
-    Ok(JinjaValue::from_object(FilteredLoop(Mutex::new(Progress { source, ..Progress::default() }))))
+    let source = if source.downcast_object_ref::<List>().is_some() {
+        source
+    } else {
+        list(sequences::items(&source)?)
+    };
+    Ok(JinjaValue::from_object(FilteredLoop(Mutex::new(Progress {
+        source,
+        ..Progress::default()
+    }))))
 }
 
 impl FilteredLoop {
@@ -73,8 +85,11 @@ impl FilteredLoop {
     fn look_ahead(&self, state: &mut State<'_, '_>, wanted: usize) -> Result<(), Error> {
         loop {
             let mut progress = locks::lock(&self.0);
-            let source = progress.source.downcast_object::<List>().filter(|_| progress.ahead.len() < wanted);
-            let Some(item) = source.and_then(|list| list.item_or_undefined(progress.tested)) else { return Ok(()) };
+            let source =
+                progress.source.downcast_object::<List>().filter(|_| progress.ahead.len() < wanted);
+            let Some(item) = source.and_then(|list| list.item_or_undefined(progress.tested)) else {
+                return Ok(());
+            };
             progress.tested += 1;
             let condition = progress.condition.clone();
             drop(progress);
@@ -93,7 +108,12 @@ impl Object for FilteredLoop {
         Enumerator::Iter(Box::new(std::iter::repeat(JinjaValue::from(()))))
     }
 
-    fn call_method(self: &Arc<Self>, state: &mut State<'_, '_>, method: &str, args: &[JinjaValue]) -> Result<JinjaValue, Error> {
+    fn call_method(
+        self: &Arc<Self>,
+        state: &mut State<'_, '_>,
+        method: &str,
+        args: &[JinjaValue],
+    ) -> Result<JinjaValue, Error> {
         let first_argument = || args.first().cloned().unwrap_or_default();
         if method == "advance" {
             locks::lock(&self.0).condition = first_argument();
@@ -111,7 +131,9 @@ impl Object for FilteredLoop {
                 JinjaValue::from(())
             }
             "advance" => {
-                let Some(next) = progress.ahead.pop_front() else { return Ok(JinjaValue::from(false)) };
+                let Some(next) = progress.ahead.pop_front() else {
+                    return Ok(JinjaValue::from(false));
+                };
                 progress.previous = std::mem::replace(&mut progress.current, next);
                 progress.index += 1;
                 JinjaValue::from(true)
@@ -128,8 +150,13 @@ impl Object for FilteredLoop {
             "nextitem" => progress.ahead.front().cloned().unwrap_or_default(),
             "depth" => JinjaValue::from(1),
             "depth0" => JinjaValue::from(0),
-            "cycle" => args[index0.checked_rem(args.len()).ok_or_else(|| refuse("loop.cycle() needs items"))?].clone(),
-            "changed" => JinjaValue::from(progress.last_changed.replace(args.to_vec()).as_deref() != Some(args)),
+            "cycle" => args[index0
+                .checked_rem(args.len())
+                .ok_or_else(|| refuse("loop.cycle() needs items"))?]
+            .clone(),
+            "changed" => JinjaValue::from(
+                progress.last_changed.replace(args.to_vec()).as_deref() != Some(args),
+            ),
             _ => JinjaValue::UNDEFINED,
         })
     }

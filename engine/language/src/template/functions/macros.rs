@@ -23,10 +23,12 @@ pub(crate) fn wrap(inner: JinjaValue, is_variadic: bool) -> JinjaValue {
 impl Macro {
     /// Moves undeclared arguments into `varargs` and `kwargs`.
     fn gather_extra_arguments(&self, call: &mut Call) -> Result<(), Error> {
-        let mut names: Vec<String> = self.inner.get_attr("arguments")?.try_iter()?.map(|name| name.to_string()).collect();
+        let mut names: Vec<String> =
+            self.inner.get_attr("arguments")?.try_iter()?.map(|name| name.to_string()).collect();
         names.truncate(names.len().saturating_sub(2));
         let varargs = list(call.positions.split_off(call.positions.len().min(names.len())));
-        let extra = call.named.extract_if(.., |(name, _)| name != "caller" && !names.contains(name));
+        let extra =
+            call.named.extract_if(.., |(name, _)| name != "caller" && !names.contains(name));
         let kwargs = dict(extra.map(|(name, value)| (JinjaValue::from(name), value)));
         call.named.extend([("varargs".to_owned(), varargs), ("kwargs".to_owned(), kwargs)]);
         Ok(())
@@ -40,7 +42,11 @@ impl Object for Macro {
     fn get_value(self: &Arc<Self>, key: &JinjaValue) -> Option<JinjaValue> {
         self.inner.get_item(key).ok()
     }
-    fn call(self: &Arc<Self>, state: &mut State<'_, '_>, args: &[JinjaValue]) -> Result<JinjaValue, Error> {
+    fn call(
+        self: &Arc<Self>,
+        state: &mut State<'_, '_>,
+        args: &[JinjaValue],
+    ) -> Result<JinjaValue, Error> {
         let mut call = Call::method(args)?;
         if self.is_variadic {
             self.gather_extra_arguments(&mut call)?;

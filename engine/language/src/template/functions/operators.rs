@@ -24,7 +24,8 @@ enum Numbers {
 }
 
 fn float_of(value: &JinjaValue) -> Result<f64, Error> {
-    integers::from_jinja(value).map_or_else(|| f64::try_from(value.clone()), |integer| integers::to_float(&integer))
+    integers::from_jinja(value)
+        .map_or_else(|| f64::try_from(value.clone()), |integer| integers::to_float(&integer))
 }
 
 /// Returns both operands as integers, or as floats if either is a float. Returns `None` unless both
@@ -67,7 +68,9 @@ fn concatenate_lists(left: &JinjaValue, right: &JinjaValue) -> Result<JinjaValue
     limits::items(left.len().unwrap_or(0) + right.len().unwrap_or(0))?;
     let both = (left.downcast_object_ref::<List>(), right.downcast_object_ref::<List>());
     if let (Some(left), Some(right)) = both {
-        return Ok(JinjaValue::from_object(List::new(left.slots().into_iter().chain(right.slots()).collect())));
+        return Ok(JinjaValue::from_object(List::new(
+            left.slots().into_iter().chain(right.slots()).collect(),
+        )));
     }
     Ok(list(items(left)?.into_iter().chain(items(right)?)))
 }
@@ -88,7 +91,9 @@ pub(crate) fn add(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Err
         return Ok(JinjaValue::from(format!("{x}{y}")));
     }
     if left.is_tuple() && right.is_tuple() {
-        return Ok(JinjaValue::from(Tuple::from(items(&left)?.into_iter().chain(items(&right)?).collect::<Vec<_>>())));
+        return Ok(JinjaValue::from(Tuple::from(
+            items(&left)?.into_iter().chain(items(&right)?).collect::<Vec<_>>(),
+        )));
     }
     if is_list(&left) && is_list(&right) {
         return concatenate_lists(&left, &right);
@@ -98,9 +103,10 @@ pub(crate) fn add(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Err
     }
     check_operands(&left, &right)?;
     match python_type(&left) {
-        sequence @ ("str" | "list" | "tuple") => {
-            Err(refuse(format!("can only concatenate {sequence} (not \"{}\") to {sequence}", python_type(&right))))
-        }
+        sequence @ ("str" | "list" | "tuple") => Err(refuse(format!(
+            "can only concatenate {sequence} (not \"{}\") to {sequence}",
+            python_type(&right)
+        ))),
         _ => Err(unsupported("+", &left, &right)),
     }
 }
@@ -135,12 +141,20 @@ pub(crate) fn multiply(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue
     let (sequence, times) = match (is_sequence(&left), is_sequence(&right)) {
         (true, false) => (&left, &right),
         (false, true) => (&right, &left),
-        (true, true) => return Err(refuse(format!("can't multiply sequence by non-int of type '{}'", python_type(&right)))),
+        (true, true) => {
+            return Err(refuse(format!(
+                "can't multiply sequence by non-int of type '{}'",
+                python_type(&right)
+            )));
+        }
         (false, false) => return Err(unsupported("*", &left, &right)),
     };
     let Some(times) = integers::from_jinja(times) else {
         return Err(match is_number(times) {
-            true => refuse(format!("can't multiply sequence by non-int of type '{}'", python_type(times))),
+            true => refuse(format!(
+                "can't multiply sequence by non-int of type '{}'",
+                python_type(times)
+            )),
             false => unsupported("*", &left, &right),
         });
     };
@@ -155,7 +169,11 @@ pub(crate) fn multiply(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue
     limits::items(sequence.len().unwrap_or(0).saturating_mul(times))?;
     let once = items(sequence)?;
     let all = once.iter().cloned().cycle().take(once.len() * times);
-    Ok(if sequence.is_tuple() { JinjaValue::from(Tuple::from(all.collect::<Vec<_>>())) } else { list(all) })
+    Ok(if sequence.is_tuple() {
+        JinjaValue::from(Tuple::from(all.collect::<Vec<_>>()))
+    } else {
+        list(all)
+    })
 }
 
 /// Implements `/`, whose result is always a float.
@@ -183,7 +201,8 @@ fn float_div_mod(x: f64, y: f64) -> (f64, f64) {
         quotient -= 1.0;
     }
     // The quotient is within rounding errors of an integer.
-    let nearest = if quotient - quotient.floor() > 0.5 { quotient.ceil() } else { quotient.floor() };
+    let nearest =
+        if quotient - quotient.floor() > 0.5 { quotient.ceil() } else { quotient.floor() };
     (if quotient == 0.0 { 0f64.copysign(x / y) } else { nearest }, remainder.copysign(y))
 }
 
@@ -193,7 +212,9 @@ pub(crate) fn divide_floored(left: JinjaValue, right: JinjaValue) -> Result<Jinj
         return result;
     }
     match numbers(&left, &right)? {
-        Some(Numbers::Whole(_, y)) if y.is_zero() => Err(refuse("integer division or modulo by zero")),
+        Some(Numbers::Whole(_, y)) if y.is_zero() => {
+            Err(refuse("integer division or modulo by zero"))
+        }
         Some(Numbers::Whole(x, y)) => integers::to_jinja(x.div_floor(&y)),
         Some(Numbers::Float(_, 0.0)) => Err(refuse("float floor division by zero")),
         Some(Numbers::Float(x, y)) => Ok(JinjaValue::from(float_div_mod(x, y).0)),
@@ -207,17 +228,29 @@ pub(crate) fn divide_floored(left: JinjaValue, right: JinjaValue) -> Result<Jinj
 /// Implements `**`.
 pub(crate) fn power(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
     match numbers(&left, &right)? {
-        Some(Numbers::Whole(x, y)) if x.bits() <= 1 && y.is_positive() => integers::to_jinja(if y.is_odd() { x } else { x.abs() }),
+        Some(Numbers::Whole(x, y)) if x.bits() <= 1 && y.is_positive() => {
+            integers::to_jinja(if y.is_odd() { x } else { x.abs() })
+        }
         Some(Numbers::Whole(x, y)) if !y.is_negative() => {
             // The size is checked first, because computing an oversized result may take all memory.
-            let fits = |exponent: &u32| x.bits().saturating_sub(1) * u64::from(*exponent) <= integers::MAX_BITS;
+            let fits = |exponent: &u32| {
+                x.bits().saturating_sub(1) * u64::from(*exponent) <= integers::MAX_BITS
+            };
             integers::to_jinja(x.pow(y.to_u32().filter(fits).ok_or_else(integers::too_large)?))
         }
-        Some(Numbers::Whole(x, _)) if x.is_zero() => Err(refuse("0.0 cannot be raised to a negative power")),
-        Some(Numbers::Whole(x, y)) => Ok(JinjaValue::from(integers::to_float(&x)?.powf(integers::to_float(&y)?))),
+        Some(Numbers::Whole(x, _)) if x.is_zero() => {
+            Err(refuse("0.0 cannot be raised to a negative power"))
+        }
+        Some(Numbers::Whole(x, y)) => {
+            Ok(JinjaValue::from(integers::to_float(&x)?.powf(integers::to_float(&y)?)))
+        }
         Some(Numbers::Float(x, y)) => match x.powf(y) {
-            result if result.is_finite() || !x.is_finite() || !y.is_finite() => Ok(JinjaValue::from(result)),
-            result if result.is_nan() => Err(refuse("a negative number raised to a fractional power is complex, which is not supported")),
+            result if result.is_finite() || !x.is_finite() || !y.is_finite() => {
+                Ok(JinjaValue::from(result))
+            }
+            result if result.is_nan() => Err(refuse(
+                "a negative number raised to a fractional power is complex, which is not supported",
+            )),
             _ if x == 0.0 => Err(refuse("0.0 cannot be raised to a negative power")),
             _ => Err(refuse("the result of `**` is too large for a float")),
         },
@@ -234,7 +267,8 @@ pub(crate) fn modulo(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, 
         return result;
     }
     if let Some(pattern) = left.as_str() {
-        let args: Vec<JinjaValue> = if python_type(&right) == "tuple" { right.try_iter()?.collect() } else { vec![right] };
+        let args: Vec<JinjaValue> =
+            if python_type(&right) == "tuple" { right.try_iter()?.collect() } else { vec![right] };
         return percent(pattern, &args).map(JinjaValue::from);
     }
     match numbers(&left, &right)? {
@@ -268,7 +302,11 @@ thread_local! {
 
 /// Evaluates one comparison of a chain such as `a < b <= c`, and saves the right operand for the
 /// next.
-pub(crate) fn compare_in_chain(left: JinjaValue, operator: &str, right: JinjaValue) -> Result<bool, Error> {
+pub(crate) fn compare_in_chain(
+    left: JinjaValue,
+    operator: &str,
+    right: JinjaValue,
+) -> Result<bool, Error> {
     let holds = match operator {
         "==" => comparison::equal(&left, &right)?,
         "!=" => !comparison::equal(&left, &right)?,

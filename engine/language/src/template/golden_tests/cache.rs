@@ -47,7 +47,10 @@ impl Scope for Host {
 fn hosts(port: [i64; 2]) -> ([Arc<dyn Scope>; 2], Arc<AtomicU64>) {
     let age = Arc::new(AtomicU64::new(0));
     let shared: Node = golden_tests::written("{{ port + 1 }}");
-    let third: Arc<dyn Scope> = Arc::new(Host([("address".to_owned(), Binding::Value("10.0.0.3".into()))].into(), age.clone()));
+    let third: Arc<dyn Scope> = Arc::new(Host(
+        [("address".to_owned(), Binding::Value("10.0.0.3".into()))].into(),
+        age.clone(),
+    ));
     let fleet = Arc::new(Fleet([("third", third)].into()));
     let host = |name: &str, port: i64| -> Arc<dyn Scope> {
         let own = [
@@ -62,15 +65,21 @@ fn hosts(port: [i64; 2]) -> ([Arc<dyn Scope>; 2], Arc<AtomicU64>) {
 }
 
 /// Renders a file for each host. Returns the results and the number of uncached renders.
-fn render_on_hosts(memo: &RenderCache<FileKey, Value>, text: &str, hosts: &[Arc<dyn Scope>]) -> (Vec<String>, u32) {
-    let (templates, times, source) = (Templates::new(), Cell::new(0), Source::new("peers.j2", text));
+fn render_on_hosts(
+    memo: &RenderCache<FileKey, Value>,
+    text: &str,
+    hosts: &[Arc<dyn Scope>],
+) -> (Vec<String>, u32) {
+    let (templates, times, source) =
+        (Templates::new(), Cell::new(0), Source::new("peers.j2", text));
     let place = Place { source: source.clone(), line: 1, column: 1, length: 0 };
     let one = |scope: &Arc<dyn Scope>| {
         let render = || {
             times.set(times.get() + 1);
             files::render_file(text, &[], &place, &templates.frame(scope))
         };
-        memo.of(FileKey(source.clone(), Vec::new()), scope, render).map_or_else(|e| e.to_string(), |v: Value| v.to_string())
+        memo.of(FileKey(source.clone(), Vec::new()), scope, render)
+            .map_or_else(|e| e.to_string(), |v: Value| v.to_string())
     };
     (hosts.iter().map(one).collect(), times.get())
 }
@@ -94,7 +103,12 @@ fn what_sees_the_same_is_rendered_once() {
     assert_renders("next {{ next }}", [1, 2], ["next 2", "next 3"], 2);
     // Undefined variables are dependencies too.
     assert_renders("{{ missing | default(port) }}", [1, 1], ["1", "1"], 1);
-    assert_renders("{% for h in hostvars %}{{ h }} {{ hostvars[h].address }}{% endfor %}", [1, 2], ["third 10.0.0.3"; 2], 1);
+    assert_renders(
+        "{% for h in hostvars %}{{ h }} {{ hostvars[h].address }}{% endfor %}",
+        [1, 2],
+        ["third 10.0.0.3"; 2],
+        1,
+    );
 }
 
 #[test]
@@ -119,7 +133,11 @@ fn what_is_outside_is_asked_each_time() {
         "{{ '~root' | expanduser }}",
         "{{ '/tmp' is exists }}",
     ] {
-        assert_eq!(render_on_hosts(&RenderCache::default(), text, &[first.clone(), second.clone()]).1, 2, "{text}");
+        assert_eq!(
+            render_on_hosts(&RenderCache::default(), text, &[first.clone(), second.clone()]).1,
+            2,
+            "{text}"
+        );
     }
 }
 
@@ -135,7 +153,13 @@ fn each_host_has_its_own_values_and_conditions() {
     for port in (0..200).chain(0..200) {
         let ([host, _], _) = hosts([port, 0]);
         assert_eq!(templates.value(&value, &host).unwrap(), Value::Int(port + 1));
-        assert_eq!(templates.condition(&condition, &host).unwrap(), if port > 50 { Condition::True } else { Condition::False });
-        assert_eq!(templates.value(&both, &host).unwrap().to_string(), format!("{{'a': [{}], 'b': 'x'}}", port % 2));
+        assert_eq!(
+            templates.condition(&condition, &host).unwrap(),
+            if port > 50 { Condition::True } else { Condition::False }
+        );
+        assert_eq!(
+            templates.value(&both, &host).unwrap().to_string(),
+            format!("{{'a': [{}], 'b': 'x'}}", port % 2)
+        );
     }
 }

@@ -25,7 +25,11 @@ fn what_hangs_on_something_undefined_is_undefined_until_it_is_used() {
         prints(&format!("{{{{ {template} }}}}"), &scope, "5");
     }
     prints("{% set x = d.b.c %}{{ x | default(5) }}", &scope, "5");
-    prints("{{ names[0:1] }}{{ names.index('x') }}{{ 'a,b'.split(',')[1:] | first }}", &scope, "['x']0b");
+    prints(
+        "{{ names[0:1] }}{{ names.index('x') }}{{ 'a,b'.split(',')[1:] | first }}",
+        &scope,
+        "['x']0b",
+    );
     // Using the value is an error that names the missing variable or attribute.
     for (template, missing) in [
         ("{{ true | ternary(d.b.c, 5) }}", "`d` has no attribute `b`"),
@@ -45,14 +49,27 @@ fn imports_see_variables_only_with_context() {
     let folder = tempfile::tempdir().unwrap();
     let shared = "{% set own = 'own' %}{% macro hello(name=who | default('nothing')) %}{{ own }} sees {{ name }}{% endmacro %}{% set seen = who | default('nothing') %}";
     std::fs::write(folder.path().join("macros.j2"), shared).unwrap();
-    std::fs::write(folder.path().join("part.j2"), "{{ who | default('nothing') }}{{ local | default('') }}").unwrap();
-    let names = [("who", Value::str("world")), ("folder", Value::from(folder.path().display().to_string()))];
+    std::fs::write(
+        folder.path().join("part.j2"),
+        "{{ who | default('nothing') }}{{ local | default('') }}",
+    )
+    .unwrap();
+    let names = [
+        ("who", Value::str("world")),
+        ("folder", Value::from(folder.path().display().to_string())),
+    ];
     let scope = data(names);
     for (template, wanted) in [
         ("{% import 'macros.j2' as m %}{{ m.hello() }}, {{ m.seen }}", "own sees nothing, nothing"),
-        ("{% import 'macros.j2' as m with context %}{{ m.hello() }}, {{ m.seen }}", "own sees world, world"),
+        (
+            "{% import 'macros.j2' as m with context %}{{ m.hello() }}, {{ m.seen }}",
+            "own sees world, world",
+        ),
         ("{% import 'macros.j2' as m without context %}{{ m.hello('x') }}", "own sees x"),
-        ("{% from 'macros.j2' import hello, seen %}{{ hello() }}, {{ seen }}", "own sees nothing, nothing"),
+        (
+            "{% from 'macros.j2' import hello, seen %}{{ hello() }}, {{ seen }}",
+            "own sees nothing, nothing",
+        ),
         ("{% from 'macros.j2' import hello with context %}{{ hello() }}", "own sees world"),
         ("{% set who = 'set' %}{% import 'macros.j2' as m %}{{ m.seen }}{{ who }}", "nothingset"),
         ("{% set local = '!' %}{% include 'part.j2' %}", "world!"),
@@ -66,7 +83,11 @@ fn imports_see_variables_only_with_context() {
 #[test]
 fn kinds_of_regular_expressions_are_named_rightly() {
     let none = data([]);
-    prints("{{ 'abc' is regex('b') }}{{ 'abc' is regex('b', match_type='match') }}", &none, "TrueFalse");
+    prints(
+        "{{ 'abc' is regex('b') }}{{ 'abc' is regex('b', match_type='match') }}",
+        &none,
+        "TrueFalse",
+    );
     let error = value("{{ 'abc' is regex('b', match_type='somewhere') }}", &none).unwrap_err();
     assert!(error.words().contains("match, fullmatch, search"), "{}", error.words());
 }
@@ -77,9 +98,18 @@ fn dates_and_large_numbers_of_yaml_are_no_text() {
         "{day: 2026-01-02, at: 2026-01-02T03:04:05Z, east: 2026-1-2 03:04:05.5 +01:30, big: 12345678901234567890, said: '2026-01-02'}",
     );
     for (template, wanted) in [
-        ("{{ day }}, {{ at }}, {{ east }}", "2026-01-02, 2026-01-02 03:04:05+00:00, 2026-01-02 03:04:05.500000+01:30"),
-        ("{{ day.strftime('%d.%m.%Y') }} {{ day.year }} {{ day | type_debug }}", "02.01.2026 2026 date"),
-        ("{{ {'at': at, 'day': day} | to_json }}", r#"{"at": "2026-01-02T03:04:05+00:00", "day": "2026-01-02"}"#),
+        (
+            "{{ day }}, {{ at }}, {{ east }}",
+            "2026-01-02, 2026-01-02 03:04:05+00:00, 2026-01-02 03:04:05.500000+01:30",
+        ),
+        (
+            "{{ day.strftime('%d.%m.%Y') }} {{ day.year }} {{ day | type_debug }}",
+            "02.01.2026 2026 date",
+        ),
+        (
+            "{{ {'at': at, 'day': day} | to_json }}",
+            r#"{"at": "2026-01-02T03:04:05+00:00", "day": "2026-01-02"}"#,
+        ),
         ("{{ big + 1 }}", "12345678901234567891"),
         ("{{ day is string }} {{ said is string }} {{ day == said }}", "False True False"),
         ("{{ (at - east).total_seconds() }}", "5399.5"),

@@ -56,7 +56,10 @@ fn integers_are_exact_at_any_size() {
             "[(1) < (2), not 2 < 1, 1 + 1 > 1 and 2 > 1, -1 < 0, 'a' ~ 'b' < 'b', [1] < [2], (1, 2) < (1, 3), 1 < 2 < 3]",
             "[True, True, True, True, True, True, True, True]",
         ),
-        ("[big == big + 0, big == big + 1, big in [big + 0], 9007199254740993 is eq(9007199254740992)]", "[True, False, True, False]"),
+        (
+            "[big == big + 0, big == big + 1, big in [big + 0], 9007199254740993 is eq(9007199254740992)]",
+            "[True, False, True, False]",
+        ),
         (
             "[big is number, big is integer, big is string, big is even, big is odd, big is divisibleby(5), big is gt(9)]",
             "[True, True, False, True, False, False, True]",
@@ -65,9 +68,15 @@ fn integers_are_exact_at_any_size() {
             "[big, 10, 2 ** 64, 0 - big, 9.5] | sort",
             "[-1606938044258990275541962092341162602522202993782792835301376, 9.5, 10, 18446744073709551616, 1606938044258990275541962092341162602522202993782792835301376]",
         ),
-        ("[big, 9, big + 1] | max", "1606938044258990275541962092341162602522202993782792835301377"),
+        (
+            "[big, 9, big + 1] | max",
+            "1606938044258990275541962092341162602522202993782792835301377",
+        ),
         ("[9007199254740993, 9007199254740992] | unique", "[9007199254740993, 9007199254740992]"),
-        ("[9223372036854775807, 1, big] | sum", "1606938044258990275541962092341162602522212217154829690077184"),
+        (
+            "[9223372036854775807, 1, big] | sum",
+            "1606938044258990275541962092341162602522212217154829690077184",
+        ),
         ("(big + 50) | round(-2)", "1606938044258990275541962092341162602522202993782792835301400"),
         ("100 | random(seed=big)", "72"),
         ("'1Y' | human_to_bytes", "1208925819614629174706176"),
@@ -79,7 +88,10 @@ fn integers_are_exact_at_any_size() {
             "{'n': big, 'digits': big | string} | to_yaml",
             "{digits: '1606938044258990275541962092341162602522202993782792835301376', n: 1606938044258990275541962092341162602522202993782792835301376}\n",
         ),
-        ("('[18446744073709551616, \"18446744073709551616\"]' | from_json) | map('type_debug') | list", "['int', 'str']"),
+        (
+            "('[18446744073709551616, \"18446744073709551616\"]' | from_json) | map('type_debug') | list",
+            "['int', 'str']",
+        ),
         ("('n: 18446744073709551616' | from_yaml).n + 1", "18446744073709551617"),
         (
             "'%d %064x %s %d%%' % (big, big, big, 5)",
@@ -91,8 +103,12 @@ fn integers_are_exact_at_any_size() {
 
 #[test]
 fn oversized_integers_are_refused() {
-    for expression in ["10 ** 4301", "9 ** (9 ** 9)", "('9' * 1000000) | int", "(2 ** 14000) * (2 ** 14000)"] {
-        let Err(error) = value(&format!("{{{{ {expression} }}}}"), &scope(VARIABLES)) else { panic!("{expression} is accepted") };
+    for expression in
+        ["10 ** 4301", "9 ** (9 ** 9)", "('9' * 1000000) | int", "(2 ** 14000) * (2 ** 14000)"]
+    {
+        let Err(error) = value(&format!("{{{{ {expression} }}}}"), &scope(VARIABLES)) else {
+            panic!("{expression} is accepted")
+        };
         assert!(super::message(&error).contains("up to 4300 digits"), "{expression}: {error:?}");
     }
 }

@@ -14,33 +14,52 @@ const RECORDED: &str = include_str!("../../../../../tests/expressions/recorded.j
 /// Writes a value with its type, as `canonical` in `reference.py` does.
 fn canonical(value: &Value) -> String {
     match value.reveal() {
-        Value::Str(text) if value.as_big_integer().is_none() => format!("'{}'", byte_text::restored(text).escape_ascii()),
-        Value::List(items) => format!("[{}]", items.iter().map(canonical).collect::<Vec<_>>().join(", ")),
+        Value::Str(text) if value.as_big_integer().is_none() => {
+            format!("'{}'", byte_text::restored(text).escape_ascii())
+        }
+        Value::List(items) => {
+            format!("[{}]", items.iter().map(canonical).collect::<Vec<_>>().join(", "))
+        }
         Value::Map(entries) => {
-            let entries: Vec<_> = entries.iter().map(|(key, item)| format!("{}: {}", canonical(key), canonical(item))).collect();
+            let entries: Vec<_> = entries
+                .iter()
+                .map(|(key, item)| format!("{}: {}", canonical(key), canonical(item)))
+                .collect();
             format!("{{{}}}", entries.join(", "))
         }
         scalar => scalar.to_string(),
     }
 }
 
-/// Returns a function that renders a template to its canonical value, or to `!` and the error message.
+/// Returns a function that renders a template to its canonical value, or to `!` and the error
+/// message.
 fn renderer() -> impl Fn(&str) -> String {
     let variables = Value::parse_json(VARIABLES).unwrap();
-    let bindings = variables.as_map().unwrap().iter().map(|(name, value)| (name.to_string(), Binding::Value(value.clone())));
+    let bindings = variables
+        .as_map()
+        .unwrap()
+        .iter()
+        .map(|(name, value)| (name.to_string(), Binding::Value(value.clone())));
     let scope: Arc<dyn Scope> = Arc::new(Names(bindings.collect()));
     let templates = Templates::new();
     move |template| {
-        templates.value(&written(template), &scope).map_or_else(|error| format!("!{}", error.summary), |value| canonical(&value))
+        templates
+            .value(&written(template), &scope)
+            .map_or_else(|error| format!("!{}", error.summary), |value| canonical(&value))
     }
 }
 
 /// Renders the new templates that `compare.py` has put in a directory.
 fn answer_new_templates(directory: &Path) {
-    let templates: Vec<String> = serde_json::from_slice(&std::fs::read(directory.join("templates.json")).unwrap()).unwrap();
+    let templates: Vec<String> =
+        serde_json::from_slice(&std::fs::read(directory.join("templates.json")).unwrap()).unwrap();
     let render = renderer();
-    let answers: Vec<String> =
-        templates.iter().map(|template| catch_unwind(AssertUnwindSafe(|| render(template))).unwrap_or_else(|_| "panic".into())).collect();
+    let answers: Vec<String> = templates
+        .iter()
+        .map(|template| {
+            catch_unwind(AssertUnwindSafe(|| render(template))).unwrap_or_else(|_| "panic".into())
+        })
+        .collect();
     std::fs::write(directory.join("answers.json"), serde_json::to_vec(&answers).unwrap()).unwrap();
 }
 
@@ -55,7 +74,10 @@ fn generated_templates_give_the_recorded_answers() {
         let (template, expected): (String, Option<String>) = serde_json::from_str(line).unwrap();
         let answer = render(&template);
         if expected.as_ref().map_or(!answer.starts_with('!'), |expected| *expected != answer) {
-            differences.push(format!("{template}\n  ansible: {}\n  engine:  {answer}", expected.as_deref().unwrap_or("an error")));
+            differences.push(format!(
+                "{template}\n  ansible: {}\n  engine:  {answer}",
+                expected.as_deref().unwrap_or("an error")
+            ));
         }
     }
     assert!(!RECORDED.is_empty() && differences.is_empty(), "{}", differences.join("\n"));
@@ -83,9 +105,12 @@ fn values_behave_as_in_python() {
     ] {
         assert_eq!(render(template), expected, "{template}");
     }
-    for template in
-        ["{{ 'x' in users | map(attribute='group') }}", "{{ '10' > 5 }}", "{{ '%9999999999d' % 1 }}", "{{ '{:.99999f}'.format(1.0) }}"]
-    {
+    for template in [
+        "{{ 'x' in users | map(attribute='group') }}",
+        "{{ '10' > 5 }}",
+        "{{ '%9999999999d' % 1 }}",
+        "{{ '{:.99999f}'.format(1.0) }}",
+    ] {
         assert!(render(template).starts_with('!'), "{template}");
     }
 }
@@ -93,9 +118,16 @@ fn values_behave_as_in_python() {
 #[test]
 fn bool_warns_once_of_a_word_that_it_treats_as_false() {
     let templates = Templates::new();
-    let value = templates.value(&written("{{ ['y', 'y', 'no', 'hunter2'] | map('bool') }}"), &super::data([])).unwrap();
+    let value = templates
+        .value(&written("{{ ['y', 'y', 'no', 'hunter2'] | map('bool') }}"), &super::data([]))
+        .unwrap();
     assert_eq!(canonical(&value), "[False, False, False, False]");
     let warnings = templates.take_warnings();
-    assert!(warnings.len() == 2 && warnings[0].summary.contains("`y`") && !warnings[1].summary.contains("hunter2"), "{warnings:?}");
+    assert!(
+        warnings.len() == 2
+            && warnings[0].summary.contains("`y`")
+            && !warnings[1].summary.contains("hunter2"),
+        "{warnings:?}"
+    );
     assert!(templates.take_warnings().is_empty());
 }

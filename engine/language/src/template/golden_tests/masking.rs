@@ -23,16 +23,32 @@ fn known_secrets_are_masked() {
     let (templates, scope) = (Templates::new(), data([("quoted", Value::str("q\"\n\u{e9}"))]));
     let render = |text: &str| templates.value(&written(text), &scope).unwrap();
     render("{{ ['abcd', 'cdef', quoted] | map('register_secret') | list }}");
-    assert_eq!(render("{{ 'abcdef abcd x cdefabcd' | mask_secrets }}"), Value::str("$REDACTED$ $REDACTED$ x $REDACTED$"));
+    assert_eq!(
+        render("{{ 'abcdef abcd x cdefabcd' | mask_secrets }}"),
+        Value::str("$REDACTED$ $REDACTED$ x $REDACTED$")
+    );
     assert_eq!(render("{{ 'a abcd b' | mask_secrets('*') }}"), Value::str("a * b"));
     assert_eq!(render("{{ quoted | to_json | mask_secrets }}"), Value::str("\"$REDACTED$\""));
-    assert_eq!(render("{{ ('x ' ~ lookup('password', '/dev/null seed=1')) | mask_secrets }}").reveal(), &Value::str("x $REDACTED$"));
+    assert_eq!(
+        render("{{ ('x ' ~ lookup('password', '/dev/null seed=1')) | mask_secrets }}").reveal(),
+        &Value::str("x $REDACTED$")
+    );
 }
 
 #[test]
 fn only_strings_with_content_can_be_registered() {
     for input in ["5", "' '", "['a']"] {
-        assert!(value(&format!("{{{{ {input} | register_secret }}}}"), &data([])).is_err(), "{input}");
-        assert!(!value(&format!("{{{{ {input} | register_secret(validation_action='ignore') }}}}"), &data([])).unwrap().has_secret());
+        assert!(
+            value(&format!("{{{{ {input} | register_secret }}}}"), &data([])).is_err(),
+            "{input}"
+        );
+        assert!(
+            !value(
+                &format!("{{{{ {input} | register_secret(validation_action='ignore') }}}}"),
+                &data([])
+            )
+            .unwrap()
+            .has_secret()
+        );
     }
 }

@@ -45,8 +45,13 @@ fn what_earlier_tasks_can_change_is_not_read_ahead() {
         ("'~/a' | expanduser", false),
     ] {
         let speculative = Arc::new(Speculative::default());
-        let result = value(&format!("{{{{ {expression} }}}}"), &(speculative.clone() as Arc<dyn Scope>));
-        assert_eq!(speculative.must_wait.load(Ordering::Relaxed), must_wait, "{expression}: {result:?}");
+        let result =
+            value(&format!("{{{{ {expression} }}}}"), &(speculative.clone() as Arc<dyn Scope>));
+        assert_eq!(
+            speculative.must_wait.load(Ordering::Relaxed),
+            must_wait,
+            "{expression}: {result:?}"
+        );
     }
 }
 
@@ -57,7 +62,10 @@ fn included_templates_get_the_line_endings_of_the_outer_one() {
     let scope = data([("folder", Value::from(directory.path().display().to_string()))]);
     let outer = Source::new("outer.j2", "{% include 'part.j2' %}.\n");
     for (newline, expected) in [("\n", "a\nb\nc.\n"), ("\r\n", "a\r\nb\r\nc.\r\n")] {
-        assert_eq!(Templates::new().file(&outer, &[("newline_sequence", newline.into())], &scope).unwrap(), Value::str(expected));
+        assert_eq!(
+            Templates::new().file(&outer, &[("newline_sequence", newline.into())], &scope).unwrap(),
+            Value::str(expected)
+        );
     }
     prints("{{ lookup('template', 'part.j2') }}", &scope, "a\nb\nc\n");
 }
@@ -65,8 +73,17 @@ fn included_templates_get_the_line_endings_of_the_outer_one() {
 #[test]
 fn the_vars_lookup_reports_the_error_in_the_value() {
     let scope = scope("{url: 'https://{{ domian }}/', ratio: '{{ 1 / 0 }}'}");
-    for (name, cause) in [("url", "`domian` is undefined"), ("ratio", "division by zero"), ("missing", "`missing` is undefined")] {
-        for call in ["lookup('vars', NAME)", "lookup('vars', NAME) | upper", "lookup('vars', NAME).a ~ 'x'", "query('vars', NAME)"] {
+    for (name, cause) in [
+        ("url", "`domian` is undefined"),
+        ("ratio", "division by zero"),
+        ("missing", "`missing` is undefined"),
+    ] {
+        for call in [
+            "lookup('vars', NAME)",
+            "lookup('vars', NAME) | upper",
+            "lookup('vars', NAME).a ~ 'x'",
+            "query('vars', NAME)",
+        ] {
             let template = format!("{{{{ {} }}}}", call.replace("NAME", &format!("'{name}'")));
             let summary = value(&template, &scope).unwrap_err().summary;
             assert!(summary.contains(cause), "{template}: {summary}");

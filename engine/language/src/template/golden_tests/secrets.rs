@@ -18,14 +18,21 @@ fn assert_secret(text: &str, scope: &Arc<dyn Scope>, wanted: &str) {
 
 /// Answers a request to the mock HashiCorp Vault with a status and a body.
 fn vault(target: &str, body: &str) -> (u16, String) {
-    let wrapped =
-        |data: serde_json::Value| json!({"request_id": "x", "lease_id": "", "lease_duration": 0, "data": data, "auth": null}).to_string();
+    let wrapped = |data: serde_json::Value| {
+        json!({"request_id": "x", "lease_id": "", "lease_duration": 0, "data": data, "auth": null})
+            .to_string()
+    };
     match target {
         "/v1/auth/approle/login" if body == r#"{"role_id":"r","secret_id":"s"}"# => {
             (200, json!({"auth": {"client_token": "tok", "lease_duration": 3600}}).to_string())
         }
-        "/v1/auth/approle/login" => (400, json!({"errors": ["invalid role or secret ID"]}).to_string()),
-        "/v1/secret/data/shop" => (200, wrapped(json!({"data": {"password": "p2", "user": "u"}, "metadata": {"version": 2}}))),
+        "/v1/auth/approle/login" => {
+            (400, json!({"errors": ["invalid role or secret ID"]}).to_string())
+        }
+        "/v1/secret/data/shop" => (
+            200,
+            wrapped(json!({"data": {"password": "p2", "user": "u"}, "metadata": {"version": 2}})),
+        ),
         "/v1/kv/shop" => (200, wrapped(json!({"password": "p1"}))),
         "/v1/secret/metadata?list=true" => (200, json!({"data": {"keys": ["shop"]}}).to_string()),
         "/v1/secret/data/sealed" => (503, json!({"errors": ["Vault is sealed"]}).to_string()),
@@ -37,7 +44,8 @@ fn vault(target: &str, body: &str) -> (u16, String) {
 #[test]
 fn a_vault_is_asked_once_and_its_answers_are_secret() {
     let (url, asked) = serve(vault);
-    let scope = scope(&format!("{{ansible_hashi_vault_url: '{url}', ansible_hashi_vault_token: tok}}"));
+    let scope =
+        scope(&format!("{{ansible_hashi_vault_url: '{url}', ansible_hashi_vault_token: tok}}"));
     for (text, wanted) in [
         ("{{ lookup('community.hashi_vault.hashi_vault', 'secret/data/shop:password') }}", "p2"),
         ("{{ lookup('hashi_vault', 'secret=secret/data/shop').user }}", "u"),
@@ -49,20 +57,33 @@ fn a_vault_is_asked_once_and_its_answers_are_secret() {
         assert_secret(text, &scope, wanted);
     }
     assert_eq!(asked.lock().unwrap().len(), 2, "each path once");
-    assert_secret("{{ lookup('community.hashi_vault.vault_list', 'secret/metadata').data['keys'] | first }}", &scope, "shop");
+    assert_secret(
+        "{{ lookup('community.hashi_vault.vault_list', 'secret/metadata').data['keys'] | first }}",
+        &scope,
+        "shop",
+    );
     let sealed = value("{{ lookup('hashi_vault', 'secret/data/sealed') }}", &scope).unwrap_err();
     assert!(message(&sealed).contains("is sealed"), "{}", message(&sealed));
     let missing = value("{{ lookup('hashi_vault', 'secret/data/none') }}", &scope).unwrap_err();
-    assert!(missing.words().contains("The secret 'secret/data/none' doesn't seem to exist."), "{}", message(&missing));
+    assert!(
+        missing.words().contains("The secret 'secret/data/none' doesn't seem to exist."),
+        "{}",
+        message(&missing)
+    );
     let refused = value("{{ lookup('hashi_vault', 'secret/data/closed') }}", &scope).unwrap_err();
-    assert!(refused.words().contains("Permission Denied to secret 'secret/data/closed'"), "{}", message(&refused));
+    assert!(
+        refused.words().contains("Permission Denied to secret 'secret/data/closed'"),
+        "{}",
+        message(&refused)
+    );
 }
 
 #[test]
 fn a_login_is_done_once() {
     let (url, asked) = serve(vault);
-    let scope =
-        scope(&format!("{{ansible_hashi_vault_url: '{url}', ansible_hashi_vault_auth_method: approle, ansible_hashi_vault_role_id: r}}"));
+    let scope = scope(&format!(
+        "{{ansible_hashi_vault_url: '{url}', ansible_hashi_vault_auth_method: approle, ansible_hashi_vault_role_id: r}}"
+    ));
     for path in ["secret/data/shop", "kv/shop"] {
         assert_secret(
             &format!("{{{{ lookup('hashi_vault', '{path} secret_id=s') | length }}}}"),
@@ -72,7 +93,8 @@ fn a_login_is_done_once() {
     }
     let logins = asked.lock().unwrap().iter().filter(|line| line.contains("login")).count();
     assert_eq!(logins, 1);
-    let refused = value("{{ lookup('hashi_vault', 'kv/shop secret_id=wrong') }}", &scope).unwrap_err();
+    let refused =
+        value("{{ lookup('hashi_vault', 'kv/shop secret_id=wrong') }}", &scope).unwrap_err();
     assert!(message(&refused).contains("invalid role or secret ID"), "{}", message(&refused));
 }
 
@@ -80,13 +102,31 @@ fn a_login_is_done_once() {
 fn stores_of_aws() {
     let (url, asked) = serve(|_, body| {
         let body: serde_json::Value = serde_json::from_str(body).unwrap();
-        let parameter = |name: &str, value: &str| json!({"Name": name, "Value": value, "Type": "SecureString"});
-        match (body["Name"].as_str(), body["Path"].as_str(), body["NextToken"].as_str(), body["SecretId"].as_str()) {
-            (Some("/shop/password"), ..) => (200, json!({"Parameter": parameter("/shop/password", "pw")}).to_string()),
-            (_, Some("/shop"), None, _) => (200, json!({"Parameters": [parameter("/shop/a", "1")], "NextToken": "n"}).to_string()),
-            (_, Some("/shop"), Some("n"), _) => (200, json!({"Parameters": [parameter("/shop/b/c", "2")]}).to_string()),
-            (.., Some("shop")) => (200, json!({"Name": "shop", "SecretString": "{\"db\": {\"user\": \"me\"}}"}).to_string()),
-            (.., Some(_)) => (400, json!({"__type": "ResourceNotFoundException", "Message": "no"}).to_string()),
+        let parameter =
+            |name: &str, value: &str| json!({"Name": name, "Value": value, "Type": "SecureString"});
+        match (
+            body["Name"].as_str(),
+            body["Path"].as_str(),
+            body["NextToken"].as_str(),
+            body["SecretId"].as_str(),
+        ) {
+            (Some("/shop/password"), ..) => {
+                (200, json!({"Parameter": parameter("/shop/password", "pw")}).to_string())
+            }
+            (_, Some("/shop"), None, _) => (
+                200,
+                json!({"Parameters": [parameter("/shop/a", "1")], "NextToken": "n"}).to_string(),
+            ),
+            (_, Some("/shop"), Some("n"), _) => {
+                (200, json!({"Parameters": [parameter("/shop/b/c", "2")]}).to_string())
+            }
+            (.., Some("shop")) => (
+                200,
+                json!({"Name": "shop", "SecretString": "{\"db\": {\"user\": \"me\"}}"}).to_string(),
+            ),
+            (.., Some(_)) => {
+                (400, json!({"__type": "ResourceNotFoundException", "Message": "no"}).to_string())
+            }
             _ => (400, json!({"__type": "ParameterNotFound"}).to_string()),
         }
     });
@@ -95,14 +135,20 @@ fn stores_of_aws() {
     for (call, wanted) in [
         ("'amazon.aws.ssm_parameter', '/shop/password'", "pw"),
         ("'aws_ssm', '/shop/password'", "pw"),
-        ("'amazon.aws.ssm_parameter', '/shop', bypath=true, recursive=true, droppath=true", "{'/a': '1', '/b/c': '2'}"),
+        (
+            "'amazon.aws.ssm_parameter', '/shop', bypath=true, recursive=true, droppath=true",
+            "{'/a': '1', '/b/c': '2'}",
+        ),
         ("'amazon.aws.secretsmanager_secret', 'shop.db.user', nested=true", "me"),
         ("'amazon.aws.aws_secret', 'none', on_missing='skip'", "[]"),
     ] {
-        let value = value(&format!("{{{{ lookup({call}, {with}) }}}}"), &scope).unwrap_or_else(|e| panic!("{call}: {}", message(&e)));
+        let value = value(&format!("{{{{ lookup({call}, {with}) }}}}"), &scope)
+            .unwrap_or_else(|e| panic!("{call}: {}", message(&e)));
         assert_eq!(value.reveal().to_string(), wanted, "{call}");
     }
-    let skipped = format!("{{{{ lookup('amazon.aws.ssm_parameter', 'none', on_missing='skip', {with}) | default('root', true) }}}}");
+    let skipped = format!(
+        "{{{{ lookup('amazon.aws.ssm_parameter', 'none', on_missing='skip', {with}) | default('root', true) }}}}"
+    );
     let skipped = value(&skipped, &scope).unwrap();
     assert_eq!(
         (skipped.reveal().to_string().as_str(), skipped.has_secret()),
@@ -110,8 +156,14 @@ fn stores_of_aws() {
         "what stands in for it was written by the user"
     );
     assert_eq!(asked.lock().unwrap().len(), 6, "the same parameter is asked for once");
-    let missing = value(&format!("{{{{ lookup('amazon.aws.ssm_parameter', 'none', {with}) }}}}"), &scope).unwrap_err();
-    assert!(missing.words().contains("Failed to find SSM parameter none (ResourceNotFound)"), "{}", message(&missing));
+    let missing =
+        value(&format!("{{{{ lookup('amazon.aws.ssm_parameter', 'none', {with}) }}}}"), &scope)
+            .unwrap_err();
+    assert!(
+        missing.words().contains("Failed to find SSM parameter none (ResourceNotFound)"),
+        "{}",
+        message(&missing)
+    );
 }
 
 #[test]
@@ -119,29 +171,59 @@ fn files_of_sops() {
     let folder = tempfile::tempdir().unwrap();
     let sealed = include_str!("secrets.sops.yaml");
     std::fs::write(folder.path().join("shop.sops.yaml"), sealed).unwrap();
-    std::fs::write(folder.path().join("changed.sops.yaml"), sealed.replace("all may read this", "all may change this")).unwrap();
-    let scope = data([("folder", Value::from(folder.path().display().to_string())), ("sops_age_key", Value::str(KEY))]);
+    std::fs::write(
+        folder.path().join("changed.sops.yaml"),
+        sealed.replace("all may read this", "all may change this"),
+    )
+    .unwrap();
+    let scope = data([
+        ("folder", Value::from(folder.path().display().to_string())),
+        ("sops_age_key", Value::str(KEY)),
+    ]);
     let lookup = "lookup('community.sops.sops', 'shop.sops.yaml'";
-    assert_secret(&format!("{{{{ ({lookup}) | from_yaml).db.password }}}}"), &scope, "correct horse");
+    assert_secret(
+        &format!("{{{{ ({lookup}) | from_yaml).db.password }}}}"),
+        &scope,
+        "correct horse",
+    );
     assert_secret(&format!("{{{{ ({lookup}) | from_yaml).ports | sum }}}}"), &scope, "5434.5");
     assert_secret(&format!("{{{{ {lookup}, extract='[\"db\"][\"user\"]') }}}}"), &scope, "shop");
     assert!(value(&format!("{{{{ {lookup}) }}}}"), &scope).unwrap().has_secret());
-    let changed = value("{{ lookup('community.sops.sops', 'changed.sops.yaml') }}", &scope).unwrap_err();
+    let changed =
+        value("{{ lookup('community.sops.sops', 'changed.sops.yaml') }}", &scope).unwrap_err();
     assert!(changed.words().contains("it was changed without SOPS"), "{}", message(&changed));
 }
 
 #[test]
 fn secrets_of_azure() {
     let (url, _) = serve(|target, body| match target {
-        "/t/oauth2/v2.0/token" if body.contains("client_secret=s") => (200, json!({"access_token": "x"}).to_string()),
+        "/t/oauth2/v2.0/token" if body.contains("client_secret=s") => {
+            (200, json!({"access_token": "x"}).to_string())
+        }
         "/secrets/db?api-version=7.4" => (200, json!({"value": "k1"}).to_string()),
         "/secrets/db/old?api-version=7.4" => (200, json!({"value": "k0"}).to_string()),
         _ => (404, json!({"error": {"message": "Nothing there."}}).to_string()),
     });
     let scope = scope("{}");
-    let azure = format!("vault_url='{url}', adfs_authority_url='{url}/t', auth_source='auto', client_id='c', secret='s', tenant='t'");
-    assert_secret(&format!("{{{{ lookup('azure.azcollection.azure_keyvault_secret', 'db', {azure}) }}}}"), &scope, "k1");
-    assert_secret(&format!("{{{{ lookup('azure_keyvault_secret', 'db/old', {azure}) }}}}"), &scope, "k0");
-    let missing = value(&format!("{{{{ lookup('azure_keyvault_secret', 'none', {azure}) }}}}"), &scope).unwrap_err();
-    assert!(missing.words().contains("Failed to fetch secret none from http"), "{}", message(&missing));
+    let azure = format!(
+        "vault_url='{url}', adfs_authority_url='{url}/t', auth_source='auto', client_id='c', secret='s', tenant='t'"
+    );
+    assert_secret(
+        &format!("{{{{ lookup('azure.azcollection.azure_keyvault_secret', 'db', {azure}) }}}}"),
+        &scope,
+        "k1",
+    );
+    assert_secret(
+        &format!("{{{{ lookup('azure_keyvault_secret', 'db/old', {azure}) }}}}"),
+        &scope,
+        "k0",
+    );
+    let missing =
+        value(&format!("{{{{ lookup('azure_keyvault_secret', 'none', {azure}) }}}}"), &scope)
+            .unwrap_err();
+    assert!(
+        missing.words().contains("Failed to fetch secret none from http"),
+        "{}",
+        message(&missing)
+    );
 }

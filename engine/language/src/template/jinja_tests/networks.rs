@@ -13,7 +13,11 @@ pub(crate) const TESTS: &[(&str, Test)] = &[
     ("supernet_of", |c| test_against_network(c, |network, a| network.holds(a))),
     ("in_any_network", |c| test_network_count(c, |count| count > 0)),
     ("in_one_network", |c| test_network_count(c, |count| count == 1)),
-    ("private", |c| test_bare_address(c, |a| unmapped(a).is_private() && !unmapped(a).is_in(&[SHARED_ADDRESS_SPACE]))),
+    ("private", |c| {
+        test_bare_address(c, |a| {
+            unmapped(a).is_private() && !unmapped(a).is_in(&[SHARED_ADDRESS_SPACE])
+        })
+    }),
     ("public", |c| test_bare_address(c, |a| !unmapped(a).is_private())),
     ("loopback", |c| test_bare_address(c, Address::is_loopback)),
     ("multicast", |c| test_bare_address(c, Address::is_multicast)),
@@ -22,7 +26,9 @@ pub(crate) const TESTS: &[(&str, Test)] = &[
     ("ipv6_ipv4_mapped", |c| test_bare_address(c, |a| a.is_v6 && a.value >> 32 == 0xffff)),
     ("ipv6_sixtofour", |c| test_bare_address(c, |a| a.is_v6 && a.value >> 112 == 0x2002)),
     ("ipv6_teredo", |c| test_bare_address(c, |a| a.is_v6 && a.value >> 96 == 0x2001_0000)),
-    ("ipv4_netmask", |c| test_bare_address(c, |a| !a.is_v6 && a.value != 0 && is_low_bit_mask(!(a.value as u32)))),
+    ("ipv4_netmask", |c| {
+        test_bare_address(c, |a| !a.is_v6 && a.value != 0 && is_low_bit_mask(!(a.value as u32)))
+    }),
     ("ipv4_hostmask", |c| test_bare_address(c, |a| !a.is_v6 && is_low_bit_mask(a.value as u32))),
     ("mac", mac),
 ];
@@ -35,7 +41,11 @@ fn tested_address(call: &Call) -> Result<Option<Address>, Error> {
 /// Returns the IPv4 address inside an IPv4-mapped IPv6 address, and any other address unchanged.
 fn unmapped(address: &Address) -> Address {
     let is_mapped = address.is_v6 && address.value >> 32 == 0xffff;
-    if is_mapped { Address { is_v6: false, value: address.value & 0xffff_ffff, prefix: 32, is_bare: true } } else { *address }
+    if is_mapped {
+        Address { is_v6: false, value: address.value & 0xffff_ffff, prefix: 32, is_bare: true }
+    } else {
+        *address
+    }
 }
 
 /// Returns true if the tested value is an address without a prefix length that satisfies `holds`.
@@ -43,7 +53,8 @@ fn test_bare_address(call: &Call, holds: fn(&Address) -> bool) -> Result<bool, E
     Ok(tested_address(call)?.is_some_and(|a| a.is_bare && holds(&a)))
 }
 
-/// Returns true if the tested value and the `network` argument both parse and satisfy `holds`, in that order.
+/// Returns true if the tested value and the `network` argument both parse and satisfy `holds`, in
+/// that order.
 fn test_against_network(call: &Call, holds: fn(&Address, &Address) -> bool) -> Result<bool, Error> {
     let other = Address::parse_strict(&call.needs(0, "network")?.to_string());
     Ok(matches!((tested_address(call)?, other), (Some(a), Some(b)) if holds(&a, &b)))
@@ -54,7 +65,12 @@ fn test_against_network(call: &Call, holds: fn(&Address, &Address) -> bool) -> R
 fn test_network_count(call: &Call, enough: fn(usize) -> bool) -> Result<bool, Error> {
     let Some(a) = tested_address(call)? else { return Ok(false) };
     let networks = call.needs(0, "networks")?;
-    let parsed = networks.as_list().unwrap_or_default().iter().map(Value::to_string).filter_map(|n| Address::parse_strict(&n));
+    let parsed = networks
+        .as_list()
+        .unwrap_or_default()
+        .iter()
+        .map(Value::to_string)
+        .filter_map(|n| Address::parse_strict(&n));
     Ok(enough(parsed.filter(|n| n.holds(&a)).count()))
 }
 
@@ -67,6 +83,13 @@ fn is_low_bit_mask(bits: u32) -> bool {
 fn mac(call: &Call) -> Result<bool, Error> {
     let text = text(call)?;
     let digits = text.chars().filter(char::is_ascii_hexdigit).count();
-    let groups = |separator: char, size: usize| text.split(separator).all(|g| g.len() == size && g.chars().all(|c| c.is_ascii_hexdigit()));
-    Ok(digits == 12 && (groups(':', 2) || groups('-', 2) || groups('.', 4) || groups('-', 4) || text.len() == 12))
+    let groups = |separator: char, size: usize| {
+        text.split(separator).all(|g| g.len() == size && g.chars().all(|c| c.is_ascii_hexdigit()))
+    };
+    Ok(digits == 12
+        && (groups(':', 2)
+            || groups('-', 2)
+            || groups('.', 4)
+            || groups('-', 4)
+            || text.len() == 12))
 }

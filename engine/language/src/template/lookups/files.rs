@@ -30,18 +30,27 @@ fn absolute(path: &Path) -> Value {
     Value::from(std::path::absolute(path).unwrap_or_else(|_| path.to_owned()).display().to_string())
 }
 
-/// Returns the candidate paths of the file `name` on the search path for `kind` (`files`, `templates`, `vars`).
+/// Returns the candidate paths of the file `name` on the search path for `kind` (`files`,
+/// `templates`, `vars`).
 fn candidate_paths(request: &Request<'_>, name: &str, kind: &str) -> Vec<PathBuf> {
     let name = paths::expanded_user(name);
     let folders = request.frame.search_path(kind);
-    folders.iter().map(|f| f.join(&name)).chain(Path::new(&name).is_absolute().then(|| PathBuf::from(&name))).collect()
+    folders
+        .iter()
+        .map(|f| f.join(&name))
+        .chain(Path::new(&name).is_absolute().then(|| PathBuf::from(&name)))
+        .collect()
 }
 
 /// Returns the first existing file `name` on the search path for `kind`, or `None`.
 ///
 /// # Errors
 /// In a plan, if an earlier task may create the file.
-pub(super) fn located(request: &Request<'_>, name: &str, kind: &str) -> Result<Option<PathBuf>, Error> {
+pub(super) fn located(
+    request: &Request<'_>,
+    name: &str,
+    kind: &str,
+) -> Result<Option<PathBuf>, Error> {
     found(planned::first(candidate_paths(request, name, kind), false))
 }
 
@@ -55,18 +64,29 @@ fn found(found: Found) -> Result<Option<PathBuf>, Error> {
     }
 }
 
-/// Finds a file on the search path for `kind`, and returns its path and its text, decrypted if it is vaulted.
-pub(crate) fn contents(request: &Request<'_>, name: &str, kind: &str) -> Result<(PathBuf, String), Error> {
+/// Finds a file on the search path for `kind`, and returns its path and its text, decrypted if it
+/// is vaulted.
+pub(crate) fn contents(
+    request: &Request<'_>,
+    name: &str,
+    kind: &str,
+) -> Result<(PathBuf, String), Error> {
     let (path, bytes) = bytes(request, name, kind)?;
     Ok((path, byte_text::lossless(&bytes)))
 }
 
-/// Finds a file on the search path for `kind`, and returns its path and its bytes, decrypted if it is vaulted. Secret content makes the
-/// result secret.
-pub(crate) fn bytes(request: &Request<'_>, name: &str, kind: &str) -> Result<(PathBuf, Vec<u8>), Error> {
+/// Finds a file on the search path for `kind`, and returns its path and its bytes, decrypted if it
+/// is vaulted. Secret content makes the result secret.
+pub(crate) fn bytes(
+    request: &Request<'_>,
+    name: &str,
+    kind: &str,
+) -> Result<(PathBuf, Vec<u8>), Error> {
     let path = located(request, name, kind)?.ok_or_else(|| not_found(request, name, kind))?;
-    let bytes = crate::files::inputs::read(&path).map_err(|e| refuse(format!("cannot read {}: {e}", path.display())))?;
-    let plain = request.frame.engine().vault().content(&path, &bytes).map_err(|d| from_diagnostic(*d))?;
+    let bytes = crate::files::inputs::read(&path)
+        .map_err(|e| refuse(format!("cannot read {}: {e}", path.display())))?;
+    let plain =
+        request.frame.engine().vault().content(&path, &bytes).map_err(|d| from_diagnostic(*d))?;
     let planned_secret = matches!(planned::content(&path), Ok(Some((_, true))));
     if let Some(secret) = plain.as_deref().or(planned_secret.then_some(bytes.as_slice())) {
         let text = Value::str(byte_text::lossless(secret));
@@ -78,9 +98,16 @@ pub(crate) fn bytes(request: &Request<'_>, name: &str, kind: &str) -> Result<(Pa
 
 fn not_found(request: &Request<'_>, name: &str, kind: &str) -> Error {
     let folders = request.frame.search_path(kind);
-    let error = crate::diagnostic::Diagnostic::new(crate::diagnostic::Kind::Template, format!("the file `{name}` was not found"))
-        .said(format!("Unable to access the file '{name}': File not found: No such file or directory"));
-    from_diagnostic(if folders.is_empty() { error } else { error.note(format!("looked in {}", crate::files::listed(&folders))) })
+    let error = crate::diagnostic::Diagnostic::new(
+        crate::diagnostic::Kind::Template,
+        format!("the file `{name}` was not found"),
+    )
+    .said(format!("Unable to access the file '{name}': File not found: No such file or directory"));
+    from_diagnostic(if folders.is_empty() {
+        error
+    } else {
+        error.note(format!("looked in {}", crate::files::listed(&folders)))
+    })
 }
 
 fn file(request: &Request<'_>) -> Result<Vec<Value>, Error> {
@@ -110,30 +137,47 @@ fn template(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         names.extend(own.clone());
         let frame = request.frame.with(names);
         let mut syntax = Syntax::default();
-        for option in
-            ["variable_start_string", "variable_end_string", "comment_start_string", "comment_end_string", "trim_blocks", "lstrip_blocks"]
-        {
+        for option in [
+            "variable_start_string",
+            "variable_end_string",
+            "comment_start_string",
+            "comment_end_string",
+            "trim_blocks",
+            "lstrip_blocks",
+        ] {
             if let Some(value) = request.text(option)? {
                 syntax.set(option, &value);
             }
         }
         let (syntax, body, lines) = syntax.with_header(&text)?;
-        let place = Place { source: Source::new(path, text.as_str()), line: 1, column: 1, length: 0 };
+        let place =
+            Place { source: Source::new(path, text.as_str()), line: 1, column: 1, length: 0 };
         let rendered =
-            evaluate_with(&syntax, &syntax.normalize_newlines(body), &place, Some(lines), &frame).map_err(|d| from_diagnostic(*d))?;
-        out.push(if request.flag("convert_data", true)? { data(&rendered)? } else { Value::from(text_of(&rendered)?) });
+            evaluate_with(&syntax, &syntax.normalize_newlines(body), &place, Some(lines), &frame)
+                .map_err(|d| from_diagnostic(*d))?;
+        out.push(if request.flag("convert_data", true)? {
+            data(&rendered)?
+        } else {
+            Value::from(text_of(&rendered)?)
+        });
     }
     Ok(out)
 }
 
-/// Returns the variables that the `template` lookup adds for a file: `template_path`, `template_fullpath` and, unless it is defined,
-/// `ansible_managed`.
-fn template_variables(request: &Request<'_>, name: &str, path: &Path) -> indexmap::IndexMap<String, Value> {
+/// Returns the variables that the `template` lookup adds for a file: `template_path`,
+/// `template_fullpath` and, unless it is defined, `ansible_managed`.
+fn template_variables(
+    request: &Request<'_>,
+    name: &str,
+    path: &Path,
+) -> indexmap::IndexMap<String, Value> {
     let managed = || Value::from(configured::managed(name, path));
     let managed = request.frame.lookup("ansible_managed").is_none().then(managed);
     let path = absolute(path);
-    let mut names: indexmap::IndexMap<String, Value> =
-        ["template_path", "template_fullpath"].into_iter().map(|name| (name.to_owned(), path.clone())).collect();
+    let mut names: indexmap::IndexMap<String, Value> = ["template_path", "template_fullpath"]
+        .into_iter()
+        .map(|name| (name.to_owned(), path.clone()))
+        .collect();
     names.extend(managed.map(|managed| ("ansible_managed".to_owned(), managed)));
     names
 }
@@ -142,12 +186,15 @@ fn template_variables(request: &Request<'_>, name: &str, path: &Path) -> indexma
 fn planned_glob(pattern: &Path) -> Result<Vec<PathBuf>, Error> {
     let whole = std::path::absolute(pattern).unwrap_or_else(|_| pattern.to_owned());
     let matcher = glob_regex(&whole.to_string_lossy());
-    let fits = |path: &str| matcher.as_ref().is_some_and(|matcher| matcher.is_match(path).unwrap_or(false));
+    let fits = |path: &str| {
+        matcher.as_ref().is_some_and(|matcher| matcher.is_match(path).unwrap_or(false))
+    };
     planned::matching(pattern, glob(pattern), &fits).map_err(|why| taint::unknown(&why))
 }
 
 fn fileglob(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    // Asking for the search path also records that the controller's files are read, which absolute patterns need too.
+    // Asking for the search path also records that the controller's files are read, which absolute
+    // patterns need too.
     let folders = request.frame.search_path("files");
     let mut out = Vec::new();
     for term in request.texts() {
@@ -170,8 +217,10 @@ fn fileglob(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 fn filetree(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let mut out = Vec::new();
     for name in request.texts() {
-        let root =
-            candidate_paths(request, &name, "files").iter().map(|place| planned::at(place, false)).find(|found| *found != Found::Missing);
+        let root = candidate_paths(request, &name, "files")
+            .iter()
+            .map(|place| planned::at(place, false))
+            .find(|found| *found != Found::Missing);
         if let Some(root) = found(root.unwrap_or(Found::Missing))? {
             walk(&root, &root, &mut out)?;
         }
@@ -179,11 +228,13 @@ fn filetree(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     Ok(out)
 }
 
-/// Appends a `filetree` entry to `out` for everything below `folder`, recursively, with paths relative to `root`.
+/// Appends a `filetree` entry to `out` for everything below `folder`, recursively, with paths
+/// relative to `root`.
 fn walk(root: &Path, folder: &Path, out: &mut Vec<Value>) -> Result<(), Error> {
     use std::os::unix::fs::MetadataExt;
     let wrong = |e: std::io::Error| refuse(format!("cannot read {}: {e}", folder.display()));
-    let mut entries: Vec<PathBuf> = std::fs::read_dir(folder).map_err(wrong)?.flatten().map(|e| e.path()).collect();
+    let mut entries: Vec<PathBuf> =
+        std::fs::read_dir(folder).map_err(wrong)?.flatten().map(|e| e.path()).collect();
     entries.sort();
     for path in entries {
         let status = path.symlink_metadata().map_err(wrong)?;
@@ -200,7 +251,9 @@ fn walk(root: &Path, folder: &Path, out: &mut Vec<Value>) -> Result<(), Error> {
             (
                 "src",
                 match state {
-                    "link" => Value::from(std::fs::read_link(&path).map_err(wrong)?.display().to_string()),
+                    "link" => {
+                        Value::from(std::fs::read_link(&path).map_err(wrong)?.display().to_string())
+                    }
                     _ => Value::from(path.display().to_string()),
                 },
             ),
@@ -222,7 +275,12 @@ fn names(value: Option<&Value>, between: &[char]) -> Vec<String> {
     match value {
         None | Some(Value::Null) => Vec::new(),
         Some(Value::List(l)) => l.iter().flat_map(|v| names(Some(v), between)).collect(),
-        Some(v) => v.to_string().split(between).map(|s| s.trim().to_owned()).filter(|s| !s.is_empty()).collect(),
+        Some(v) => v
+            .to_string()
+            .split(between)
+            .map(|s| s.trim().to_owned())
+            .filter(|s| !s.is_empty())
+            .collect(),
     }
 }
 
@@ -231,7 +289,8 @@ fn first_found(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let mut wanted: Vec<PathBuf> = Vec::new();
     let mut add = |files: Vec<String>, paths: Vec<String>| match paths.is_empty() {
         true => wanted.extend(files.into_iter().map(PathBuf::from)),
-        false => wanted.extend(paths.iter().flat_map(|p| files.iter().map(move |f| Path::new(p).join(f)))),
+        false => wanted
+            .extend(paths.iter().flat_map(|p| files.iter().map(move |f| Path::new(p).join(f)))),
     };
     let files = |files: Option<&Value>| names(files, &[',', ';']);
     let folders = |folders: Option<&Value>| names(folders, &[',', ':', ';']);
@@ -247,7 +306,9 @@ fn first_found(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         match term.as_map() {
             None if !matches!(term, Value::Str(_)) => {
                 let kind = term.python_type();
-                return Err(refuse(format!("Invalid term supplied: a string, a mapping or a list of them is needed, not '{kind}'")));
+                return Err(refuse(format!(
+                    "Invalid term supplied: a string, a mapping or a list of them is needed, not '{kind}'"
+                )));
             }
             Some(map) => {
                 skip |= map.get("skip").is_some_and(Value::truthy);
@@ -275,10 +336,13 @@ fn first_found(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         false => {
             let list: Vec<String> = wanted.iter().map(|p| p.display().to_string()).collect();
             Err(from_diagnostic(
-                crate::diagnostic::Diagnostic::new(crate::diagnostic::Kind::Template, "none of these files was found")
-                    .said("No file was found when using first_found.")
-                    .note(list.join(", "))
-                    .hint("`skip: true` lets it find nothing"),
+                crate::diagnostic::Diagnostic::new(
+                    crate::diagnostic::Kind::Template,
+                    "none of these files was found",
+                )
+                .said("No file was found when using first_found.")
+                .note(list.join(", "))
+                .hint("`skip: true` lets it find nothing"),
             ))
         }
     }

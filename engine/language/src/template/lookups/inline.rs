@@ -47,8 +47,12 @@ impl Inline {
     pub(crate) fn parse(term: &str, known: &[&str]) -> Result<Inline, Error> {
         let (mut key, mut options) = (Vec::new(), Vec::new());
         for word in words(term) {
-            match word.split_once('=').filter(|(name, _)| name.chars().all(|c| c.is_alphanumeric() || c == '_') && !name.is_empty()) {
-                Some((name, value)) if known.contains(&name) => options.push((name.to_owned(), unquoted(value).to_owned())),
+            match word.split_once('=').filter(|(name, _)| {
+                name.chars().all(|c| c.is_alphanumeric() || c == '_') && !name.is_empty()
+            }) {
+                Some((name, value)) if known.contains(&name) => {
+                    options.push((name.to_owned(), unquoted(value).to_owned()))
+                }
                 Some((name, _)) => return Err(refuse(format!("{name} is not a valid option"))),
                 None => key.push(word),
             }
@@ -66,7 +70,9 @@ impl Inline {
 
     /// Returns an option as a boolean.
     pub(crate) fn flag(&self, request: &Request<'_>, name: &str) -> Result<Option<bool>, Error> {
-        let truth = |text: String| matches!(text.to_lowercase().as_str(), "true" | "yes" | "on" | "1" | "y" | "t");
+        let truth = |text: String| {
+            matches!(text.to_lowercase().as_str(), "true" | "yes" | "on" | "1" | "y" | "t")
+        };
         Ok(self.text(request, name)?.map(truth))
     }
 }

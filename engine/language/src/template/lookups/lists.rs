@@ -22,7 +22,9 @@ pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
             return Err(refuse("with_together requires at least one element in each list"));
         }
         let rows = lists.iter().map(Vec::len).max().unwrap_or(0);
-        Ok((0..rows).map(|i| Value::list(lists.iter().map(|l| l.get(i).cloned().unwrap_or_default()))).collect())
+        Ok((0..rows)
+            .map(|i| Value::list(lists.iter().map(|l| l.get(i).cloned().unwrap_or_default())))
+            .collect())
     }),
     ("nested", nested),
     ("cartesian", nested),
@@ -31,14 +33,17 @@ pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
             return Err(refuse("subelements lookup expects a list of two or three items"));
         }
         let (list, rest) = (&r.terms[0], &r.terms[1..]);
-        let (true, Some(key)) = (matches!(list, Value::List(_) | Value::Map(_)), rest[0].as_str()) else {
+        let (true, Some(key)) = (matches!(list, Value::List(_) | Value::Map(_)), rest[0].as_str())
+        else {
             return Err(refuse(
                 "subelements lookup expects a list of two or three items, first a dict or a list, second a string pointing to the subkey",
             ));
         };
         let flags = rest.get(1);
         if flags.is_some_and(|f| f.as_map().is_none()) {
-            return Err(refuse("subelements lookup: the optional third item must be a dict with flags such as skip_missing"));
+            return Err(refuse(
+                "subelements lookup: the optional third item must be a dict with flags such as skip_missing",
+            ));
         }
         let skip = flags.and_then(|o| o.get("skip_missing")).is_some_and(Value::truthy);
         if list.get("skipped").is_some_and(Value::truthy) {
@@ -46,7 +51,10 @@ pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
         }
         let path: Vec<Value> = key.split('.').map(Value::str).collect();
         let pairs = subelements(list, &path, skip)?;
-        Ok(pairs.into_iter().map(|[item, entry]| Value::list([remove_path(&item, &path), entry])).collect())
+        Ok(pairs
+            .into_iter()
+            .map(|[item, entry]| Value::list([remove_path(&item, &path), entry]))
+            .collect())
     }),
     ("random_choice", |r| {
         use std::hash::{BuildHasher, Hasher};
@@ -83,8 +91,13 @@ fn dict(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let mut out = Vec::new();
     for term in request.terms.iter().flat_map(listed) {
         let map = term.as_map().ok_or_else(|| {
-            let error = Diagnostic::new(Kind::Template, format!("the dict lookup needs a dictionary, not {}", term.type_name()));
-            from_diagnostic(error.said(format!("the 'dict' lookup plugin expects a dictionary, got '{term}'")))
+            let error = Diagnostic::new(
+                Kind::Template,
+                format!("the dict lookup needs a dictionary, not {}", term.type_name()),
+            );
+            from_diagnostic(
+                error.said(format!("the 'dict' lookup plugin expects a dictionary, got '{term}'")),
+            )
         })?;
         out.extend(map.iter().map(|(k, v)| Value::map([("key", k.clone()), ("value", v.clone())])));
     }
@@ -95,14 +108,23 @@ fn nested(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let mut rows: Vec<Vec<Value>> = vec![Vec::new()];
     for items in request.terms.iter().map(listed) {
         crate::template::values::limits::containers(rows.len().saturating_mul(items.len()))?;
-        rows = rows.iter().flat_map(|row| items.iter().map(|x| row.iter().cloned().chain(listed(x)).collect())).collect();
+        rows = rows
+            .iter()
+            .flat_map(|row| items.iter().map(|x| row.iter().cloned().chain(listed(x)).collect()))
+            .collect();
     }
-    Ok(if request.terms.is_empty() { Vec::new() } else { rows.into_iter().map(Value::list).collect() })
+    Ok(if request.terms.is_empty() {
+        Vec::new()
+    } else {
+        rows.into_iter().map(Value::list).collect()
+    })
 }
 
 /// Returns a copy of an item with the value at `path` removed.
 fn remove_path(item: &Value, path: &[Value]) -> Value {
-    let (Some(map), Some((key, deeper))) = (item.as_map(), path.split_first()) else { return item.clone() };
+    let (Some(map), Some((key, deeper))) = (item.as_map(), path.split_first()) else {
+        return item.clone();
+    };
     let mut left = map.clone();
     match left.get(key).filter(|_| !deeper.is_empty()).map(|inner| remove_path(inner, deeper)) {
         Some(inner) => drop(left.insert(key.clone(), inner)),

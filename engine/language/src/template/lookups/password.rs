@@ -11,7 +11,8 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
-pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[("password", |r| r.texts().map(|t| password(r, &t)).collect())];
+pub(crate) const LOOKUPS: &[(&str, Lookup)] =
+    &[("password", |r| r.texts().map(|t| password(r, &t)).collect())];
 
 /// Ensures that only one host generates a password when several request it concurrently.
 static GENERATION_LOCK: Mutex<()> = Mutex::new(());
@@ -29,12 +30,15 @@ struct PasswordFile {
 impl PasswordFile {
     fn parse(text: &str) -> PasswordFile {
         let line = text.trim_end_matches('\n');
-        let (line, ident) = line.rsplit_once(" ident=").map_or((line, None), |(l, i)| (l, Some(i.to_owned())));
-        let (line, salt) = line.rsplit_once(" salt=").map_or((line, None), |(l, s)| (l, Some(s.to_owned())));
+        let (line, ident) =
+            line.rsplit_once(" ident=").map_or((line, None), |(l, i)| (l, Some(i.to_owned())));
+        let (line, salt) =
+            line.rsplit_once(" salt=").map_or((line, None), |(l, s)| (l, Some(s.to_owned())));
         PasswordFile { password: line.to_owned(), salt, ident }
     }
 
-    /// Formats the line of a password file: `PASSWORD salt=SALT ident=IDENT`, without the parts that are unset.
+    /// Formats the line of a password file: `PASSWORD salt=SALT ident=IDENT`, without the parts
+    /// that are unset.
     fn line(&self) -> String {
         let salt = self.salt.as_ref().map(|s| format!(" salt={s}")).unwrap_or_default();
         let ident = self.ident.as_ref().map(|i| format!(" ident={i}")).unwrap_or_default();
@@ -48,13 +52,17 @@ fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
     let cut = OPTIONS.iter().filter_map(|o| term.find(&format!(" {o}="))).min();
     let (path, options) = term.split_at(cut.unwrap_or(term.len()));
     let option = |name: &str| -> Result<Option<Value>, Error> {
-        let given = options.split_whitespace().find_map(|o| o.strip_prefix(name)?.strip_prefix('='));
+        let given =
+            options.split_whitespace().find_map(|o| o.strip_prefix(name)?.strip_prefix('='));
         given.map_or_else(|| request.option(name), |g| Ok(Some(Value::str(g))))
     };
     let length = option("length")?.and_then(|l| l.to_string().parse().ok()).unwrap_or(20);
     let chars = alphabet(option("chars")?.as_ref());
     let seed = option("seed")?.filter(Value::truthy);
-    let scheme = option("encrypt")?.filter(Value::truthy).map(|e| Scheme::named(&e.to_string())).transpose()?;
+    let scheme = option("encrypt")?
+        .filter(Value::truthy)
+        .map(|e| Scheme::named(&e.to_string()))
+        .transpose()?;
     let ident = option("ident")?.filter(|i| *i != Value::Null).map(|i| i.to_string());
     taint::mark_secret();
     let path = match Path::new(path).is_absolute() {
@@ -74,27 +82,39 @@ fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
     };
     let before = text.as_deref().map(PasswordFile::parse);
     let is_complete = before.as_ref().is_some_and(|k| scheme.is_none() || k.salt.is_some());
-    let is_plan = || request.frame.is_prediction() || request.frame.lookup("ansible_check_mode").is_some_and(|v| v.is_true());
+    let is_plan = || {
+        request.frame.is_prediction()
+            || request.frame.lookup("ansible_check_mode").is_some_and(|v| v.is_true())
+    };
     if is_kept && !is_complete && is_plan() {
         planned::leave_open(&path, "the lookup `password`");
         return Err(taint::unknown(&format!("the password in {}", path.display())));
     }
     let mut kept = match before {
         Some(kept) => kept,
-        None => PasswordFile { password: generated(&chars, length, seed.as_ref())?, ..PasswordFile::default() },
+        None => PasswordFile {
+            password: generated(&chars, length, seed.as_ref())?,
+            ..PasswordFile::default()
+        },
     };
     if let Some(scheme) = scheme.filter(|_| kept.salt.is_none()) {
         kept.salt = Some(scheme.salt()?);
         kept.ident = ident.or_else(|| (scheme == Scheme::Bcrypt).then(|| "2b".to_owned()));
     }
     if is_kept && !is_complete {
-        write_password_file(&path, &kept).map_err(|e| refuse(format!("cannot write {}: {e}", path.display())))?;
+        write_password_file(&path, &kept)
+            .map_err(|e| refuse(format!("cannot write {}: {e}", path.display())))?;
     }
     request.frame.engine().vault().remember(kept.password.as_str().into());
     match scheme {
-        Some(scheme) => {
-            hashed(scheme, &kept.password, kept.salt.as_deref().unwrap_or_default(), None, kept.ident.as_deref()).map(Value::from)
-        }
+        Some(scheme) => hashed(
+            scheme,
+            &kept.password,
+            kept.salt.as_deref().unwrap_or_default(),
+            None,
+            kept.ident.as_deref(),
+        )
+        .map(Value::from),
         None => Ok(Value::from(kept.password)),
     }
 }
@@ -108,7 +128,8 @@ fn playbook_dir(request: &Request<'_>) -> PathBuf {
 /// Writes a password file atomically, creating its parent directories with mode 0700.
 fn write_password_file(path: &Path, kept: &PasswordFile) -> std::io::Result<()> {
     let folder = path.parent().unwrap_or(Path::new("/"));
-    std::os::unix::fs::DirBuilderExt::mode(std::fs::DirBuilder::new().recursive(true), 0o700).create(folder)?;
+    std::os::unix::fs::DirBuilderExt::mode(std::fs::DirBuilder::new().recursive(true), 0o700)
+        .create(folder)?;
     let mut file = tempfile::Builder::new().prefix(".password").tempfile_in(folder)?;
     file.write_all(kept.line().as_bytes())?;
     file.as_file().sync_all()?;
@@ -120,9 +141,16 @@ fn write_password_file(path: &Path, kept: &PasswordFile) -> std::io::Result<()> 
 /// `digits` expand to their members; anything else is literal.
 fn alphabet(given: Option<&Value>) -> Vec<char> {
     let names: Vec<String> = match given {
-        None | Some(Value::Null) => ["ascii_letters", "digits", ".,:-_"].map(str::to_owned).to_vec(),
+        None | Some(Value::Null) => {
+            ["ascii_letters", "digits", ".,:-_"].map(str::to_owned).to_vec()
+        }
         Some(Value::List(names)) => names.iter().map(ToString::to_string).collect(),
-        Some(names) => names.to_string().replace(",,", ",\u{1},").split(',').map(|n| n.replace('\u{1}', ",")).collect(),
+        Some(names) => names
+            .to_string()
+            .replace(",,", ",\u{1},")
+            .split(',')
+            .map(|n| n.replace('\u{1}', ","))
+            .collect(),
     };
     let mut out = Vec::new();
     for name in &names {

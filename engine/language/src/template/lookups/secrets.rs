@@ -77,9 +77,18 @@ type Answer = Result<Value, Failure>;
 ///
 /// # Errors
 /// An earlier task, which may create the secret, has not finished.
-fn once(request: &Request<'_>, question: &str, ask: impl FnOnce() -> services::Result<(Value, Option<Duration>)>) -> Result<Answer, Error> {
+fn once(
+    request: &Request<'_>,
+    question: &str,
+    ask: impl FnOnce() -> services::Result<(Value, Option<Duration>)>,
+) -> Result<Answer, Error> {
     let asked = Instant::now();
-    let slot = RESPONSE_CACHE.lock().unwrap_or_else(PoisonError::into_inner).entry(question.to_owned()).or_default().clone();
+    let slot = RESPONSE_CACHE
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner)
+        .entry(question.to_owned())
+        .or_default()
+        .clone();
     let mut known = slot.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(known) = known.as_ref().filter(|known| known.counts(asked)) {
         return Ok(track_secret(&known.answer));
@@ -103,7 +112,8 @@ fn track_secret(answer: &Answer) -> Answer {
     answer.clone()
 }
 
-/// Converts a secret store's failure to a template error; `said` is Ansible's wording of it, if there is one.
+/// Converts a secret store's failure to a template error; `said` is Ansible's wording of it, if
+/// there is one.
 fn failed(failure: Failure, said: Option<String>) -> Error {
     let error = Diagnostic::new(Kind::Template, failure.summary.clone());
     let error = failure.notes.iter().fold(error, Diagnostic::note);
@@ -118,7 +128,8 @@ fn failed(failure: Failure, said: Option<String>) -> Error {
 /// The Python lookup is not installed, or it fails.
 fn by_collection(request: &Request<'_>, name: &str, what: &str) -> Result<Vec<Value>, Error> {
     let plugin = plugins::installed_lookup(name)?.ok_or_else(|| {
-        let failure = Failure::new(format!("{what} is not supported by this program's own lookup `{name}`"));
+        let failure =
+            Failure::new(format!("{what} is not supported by this program's own lookup `{name}`"));
         failed(failure.hint("it works where the collection is installed for an ansible-core"), None)
     })?;
     frame::in_time(Some(request.frame))?;
@@ -140,10 +151,16 @@ impl<'a> Settings<'a> {
         Settings { request, around: Environment::of_process(), term: HashMap::new() }
     }
 
-    /// Returns a setting from the first source that has it: the term or the call's options (`names`), Ansible `variables`, then the
-    /// `environment`.
-    fn value(&self, names: &[&str], variables: &[&str], environment: &[&str]) -> Result<Option<Value>, Error> {
-        let says = |value: &Value| !matches!(value.reveal(), Value::Null) && value.as_str() != Some("");
+    /// Returns a setting from the first source that has it: the term or the call's options
+    /// (`names`), Ansible `variables`, then the `environment`.
+    fn value(
+        &self,
+        names: &[&str],
+        variables: &[&str],
+        environment: &[&str],
+    ) -> Result<Option<Value>, Error> {
+        let says =
+            |value: &Value| !matches!(value.reveal(), Value::Null) && value.as_str() != Some("");
         if let Some(text) = names.iter().find_map(|name| self.term.get(*name)) {
             return Ok(Some(Value::str(text)));
         }
@@ -153,7 +170,14 @@ impl<'a> Settings<'a> {
             }
         }
         for name in variables {
-            if let Some(value) = self.request.frame.lookup(name).map(|value| argument(&value)).transpose()?.filter(says) {
+            if let Some(value) = self
+                .request
+                .frame
+                .lookup(name)
+                .map(|value| argument(&value))
+                .transpose()?
+                .filter(says)
+            {
                 return Ok(Some(value));
             }
         }
@@ -161,13 +185,19 @@ impl<'a> Settings<'a> {
     }
 
     /// Like `value`, but returns the setting as a string.
-    fn text(&self, names: &[&str], variables: &[&str], environment: &[&str]) -> Result<Option<String>, Error> {
+    fn text(
+        &self,
+        names: &[&str],
+        variables: &[&str],
+        environment: &[&str],
+    ) -> Result<Option<String>, Error> {
         Ok(self.value(names, variables, environment)?.map(|value| value.to_string()))
     }
 
     fn flag(&self, name: &str, usual: bool) -> Result<bool, Error> {
         let Some(value) = self.value(&[name], &[], &[])? else { return Ok(usual) };
-        modules::shared_arguments::FromValue::from_value(&value)
-            .map_err(|_| refuse(format!("the option `{name}` is yes or no, not {}", value.redacted())))
+        modules::shared_arguments::FromValue::from_value(&value).map_err(|_| {
+            refuse(format!("the option `{name}` is yes or no, not {}", value.redacted()))
+        })
     }
 }

@@ -30,17 +30,23 @@ fn sequence(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let alone = request.terms.is_empty() && !given.is_empty();
     let terms: Vec<String> = if alone { vec![String::new()] } else { request.texts().collect() };
     for term in terms {
-        let mut sequence = Sequence { start: 1, end: None, count: None, stride: 1, format: "%d".into() };
+        let mut sequence =
+            Sequence { start: 1, end: None, count: None, stride: 1, format: "%d".into() };
         for (name, value) in &given {
             sequence.set(name, value)?;
         }
         let term = term.trim();
         match term.contains('=') || term.is_empty() {
             true => {
-                let options: Vec<(&str, &str)> = term.split_whitespace().map(|o| o.split_once('=').unwrap_or((o, ""))).collect();
-                let unknown: Vec<&str> = options.iter().map(|(n, _)| *n).filter(|n| !names.contains(n)).collect();
+                let options: Vec<(&str, &str)> =
+                    term.split_whitespace().map(|o| o.split_once('=').unwrap_or((o, ""))).collect();
+                let unknown: Vec<&str> =
+                    options.iter().map(|(n, _)| *n).filter(|n| !names.contains(n)).collect();
                 if !unknown.is_empty() {
-                    return Err(refuse(format!("unrecognized arguments to with_sequence: {}", unknown.join(", "))));
+                    return Err(refuse(format!(
+                        "unrecognized arguments to with_sequence: {}",
+                        unknown.join(", ")
+                    )));
                 }
                 options.iter().try_for_each(|(name, value)| sequence.set(name, value))?;
             }
@@ -54,25 +60,29 @@ fn sequence(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 /// Parses an integer: decimal, or with the prefix `0x`, `0o` or `0b`.
 fn number(text: &str) -> Option<i64> {
     let (sign, digits) = text.strip_prefix('-').map_or((1, text), |t| (-1, t));
-    let found = match (digits.strip_prefix("0x"), digits.strip_prefix("0o"), digits.strip_prefix("0b")) {
-        (Some(hex), ..) => i64::from_str_radix(hex, 16).ok(),
-        (_, Some(octal), _) => i64::from_str_radix(octal, 8).ok(),
-        (.., Some(binary)) => i64::from_str_radix(binary, 2).ok(),
-        _ => digits.parse().ok(),
-    };
+    let found =
+        match (digits.strip_prefix("0x"), digits.strip_prefix("0o"), digits.strip_prefix("0b")) {
+            (Some(hex), ..) => i64::from_str_radix(hex, 16).ok(),
+            (_, Some(octal), _) => i64::from_str_radix(octal, 8).ok(),
+            (.., Some(binary)) => i64::from_str_radix(binary, 2).ok(),
+            _ => digits.parse().ok(),
+        };
     found.map(|n| n * sign)
 }
 
 /// Parses the integer option `name`, with an error that names it.
 fn integer_option(name: &str, text: &str) -> Result<i64, Error> {
-    number(text).ok_or_else(|| refuse(format!("option '{name}' has an invalid value: '{text}' is no whole number")))
+    number(text).ok_or_else(|| {
+        refuse(format!("option '{name}' has an invalid value: '{text}' is no whole number"))
+    })
 }
 
 impl Sequence {
     /// Parses `[start-]end[/stride][:format]`.
     fn shorthand(&mut self, term: &str) -> Result<(), Error> {
         let (numbers, format) = term.split_once(':').map_or((term, None), |(n, f)| (n, Some(f)));
-        let (range, stride) = numbers.split_once('/').map_or((numbers, None), |(r, s)| (r, Some(s)));
+        let (range, stride) =
+            numbers.split_once('/').map_or((numbers, None), |(r, s)| (r, Some(s)));
         let (start, end) = range.split_once('-').map_or((None, range), |(s, e)| (Some(s), e));
         (self.end, self.count) = (Some(integer_option("end", end)?), None);
         if let Some(start) = start {
@@ -106,7 +116,9 @@ impl Sequence {
             (None, Some(count)) => self.start + count * self.stride - 1,
             (Some(end), None) => end,
             (None, None) => return Err(refuse("must specify count or end in with_sequence")),
-            (Some(_), Some(_)) => return Err(refuse("can't specify both count and end in with_sequence")),
+            (Some(_), Some(_)) => {
+                return Err(refuse("can't specify both count and end in with_sequence"));
+            }
         };
         if self.stride == 0 {
             return Ok(());

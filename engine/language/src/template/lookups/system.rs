@@ -22,7 +22,11 @@ pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
     ("varnames", varnames),
     ("env", |r| {
         let other = || Ok::<_, Error>(r.option("default")?.unwrap_or_else(|| Value::str("")));
-        r.texts().map(|name| std::env::var(name).map_or_else(|_| other(), |found| Ok(Value::from(found)))).collect()
+        r.texts()
+            .map(|name| {
+                std::env::var(name).map_or_else(|_| other(), |found| Ok(Value::from(found)))
+            })
+            .collect()
     }),
     ("pipe", |r| r.texts().map(|c| piped(r, &c).map(|t| Value::str(t.trim_end()))).collect()),
     ("lines", |r| {
@@ -39,18 +43,36 @@ pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
 fn vars(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let find = |term: &Value| {
         let Some(name) = term.as_str() else {
-            return Err(refuse(format!("Variable name must be 'str' not '{}'", term.python_type())));
+            return Err(refuse(format!(
+                "Variable name must be 'str' not '{}'",
+                term.python_type()
+            )));
         };
         match (request.frame.lookup(name), request.options.by_name("default")) {
             // A checked iterator yields the error of a variable that failed to render.
-            (Some(found), _) => data(&JinjaValue::from(vec![found]).try_iter()?.checked().next().transpose()?.unwrap_or_default()),
-            (None, _) if let Some(cause) = errors::latest().and_then(|miss| miss.cause_for(name)) => Err(from_diagnostic(cause)),
+            (Some(found), _) => data(
+                &JinjaValue::from(vec![found])
+                    .try_iter()?
+                    .checked()
+                    .next()
+                    .transpose()?
+                    .unwrap_or_default(),
+            ),
+            (None, _)
+                if let Some(cause) = errors::latest().and_then(|miss| miss.cause_for(name)) =>
+            {
+                Err(from_diagnostic(cause))
+            }
             (None, Some(_)) => Ok(request.option("default")?.unwrap_or_default()),
             (None, None) => {
                 let error = Diagnostic::new(Kind::Undefined, format!("`{name}` is undefined"));
                 let names = request.frame.names();
                 let known = names.iter().map(String::as_str).filter(|n| *n != name);
-                Err(from_diagnostic(error.said(format!("No variable named '{name}' was found.")).nearest(name, known)))
+                Err(from_diagnostic(
+                    error
+                        .said(format!("No variable named '{name}' was found."))
+                        .nearest(name, known),
+                ))
             }
         }
     };
@@ -63,9 +85,17 @@ fn varnames(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let mut out = Vec::new();
     for term in &request.terms {
         let Some(term) = term.as_str() else {
-            return Err(refuse(format!("Invalid setting identifier, \"{term}\" is not a string, its a {}", term.python_type())));
+            return Err(refuse(format!(
+                "Invalid setting identifier, \"{term}\" is not a string, its a {}",
+                term.python_type()
+            )));
         };
-        let unusable = |e: Error| refuse(format!("Unable to use \"{term}\" as a search parameter: {}", e.detail().unwrap_or_default()));
+        let unusable = |e: Error| {
+            refuse(format!(
+                "Unable to use \"{term}\" as a search parameter: {}",
+                e.detail().unwrap_or_default()
+            ))
+        };
         let pattern = patterns::pattern(term, false, false).map_err(unusable)?;
         out.extend(names.iter().filter(|n| pattern.is_match(n).unwrap_or(false)).map(Value::str));
     }
@@ -82,7 +112,9 @@ fn piped(request: &Request<'_>, command: &str) -> Result<String, Error> {
     let folder = request.frame.search_path("files").pop().filter(|f| f.is_dir());
     if request.frame.is_prediction() {
         let base = folder.clone().unwrap_or_default();
-        if let Some(word) = words(command).find(|word| *word != "/" && planned::is_affected(&base.join(word))) {
+        if let Some(word) =
+            words(command).find(|word| *word != "/" && planned::is_affected(&base.join(word)))
+        {
             return Err(taint::unknown(&format!("{word}, which an earlier task changes")));
         }
         if is_volatile(command) {
@@ -92,7 +124,8 @@ fn piped(request: &Request<'_>, command: &str) -> Result<String, Error> {
     if let Some(folder) = folder {
         shell.current_dir(folder);
     }
-    let output = run_with_watchdog(&mut shell, command).map_err(|e| refuse(format!("cannot run `{command}`: {e}")))?;
+    let output = run_with_watchdog(&mut shell, command)
+        .map_err(|e| refuse(format!("cannot run `{command}`: {e}")))?;
     if !output.status.success() {
         let words = String::from_utf8_lossy(&output.stderr);
         return Err(refuse(format!(
@@ -112,12 +145,14 @@ const WATCHDOG_SCRIPT: &str = r#"end() {
 }
 read -r _ || end "$0""#;
 
-/// Runs a command and returns its output. A watchdog shell kills it and its descendants if this program exits first, however it exits.
+/// Runs a command and returns its output. A watchdog shell kills it and its descendants if this
+/// program exits first, however it exits.
 fn run_with_watchdog(command: &mut Command, name: &str) -> std::io::Result<Output> {
     let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
     let mut guard = Command::new("/bin/sh");
     guard.args(["-c", WATCHDOG_SCRIPT, &child.id().to_string()]).process_group(0);
-    let mut guard = guard.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
+    let mut guard =
+        guard.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
     let output = crate::files::output::finished(child, name);
     if let Some(mut input) = guard.stdin.take() {
         input.write_all(b"done\n")?;
@@ -139,7 +174,10 @@ fn hostnames(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         }
     };
     let mut out: Vec<Value> = Vec::new();
-    for term in request.texts().flat_map(|t| t.split([':', ',']).map(|p| p.trim().to_owned()).collect::<Vec<_>>()) {
+    for term in request
+        .texts()
+        .flat_map(|t| t.split([':', ',']).map(|p| p.trim().to_owned()).collect::<Vec<_>>())
+    {
         if let Some(name) = term.strip_prefix('!') {
             let without = members(name);
             out.retain(|h| !without.contains(h));
@@ -147,7 +185,8 @@ fn hostnames(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             let only = members(name);
             out.retain(|h| only.contains(h));
         } else {
-            let more: Vec<Value> = members(&term).into_iter().filter(|h| !out.contains(h)).collect();
+            let more: Vec<Value> =
+                members(&term).into_iter().filter(|h| !out.contains(h)).collect();
             out.extend(more);
         }
     }
@@ -159,30 +198,45 @@ fn hosts_matching_glob(pattern: &str, groups: &Value, all: &[Value]) -> Vec<Valu
     let Some(regex) = patterns::glob_regex(pattern) else { return Vec::new() };
     let fits = |name: &Value| regex.is_match(&name.to_string()).unwrap_or(false);
     let of_groups = groups.as_map().into_iter().flatten().filter(|(name, _)| fits(name));
-    let members: Vec<Value> = of_groups.flat_map(|(_, m)| m.as_list().unwrap_or_default().to_vec()).collect();
+    let members: Vec<Value> =
+        of_groups.flat_map(|(_, m)| m.as_list().unwrap_or_default().to_vec()).collect();
     all.iter().filter(|h| fits(h) || members.contains(h)).cloned().collect()
 }
 
 /// Returns the default value of an Ansible configuration setting, or `None` if the setting is not
 /// supported.
 fn default(name: &str) -> Option<Value> {
-    let home = |path: &str| std::env::var("HOME").map_or_else(|_| format!("~/{path}"), |home| format!("{home}/{path}"));
+    let home = |path: &str| {
+        std::env::var("HOME").map_or_else(|_| format!("~/{path}"), |home| format!("{home}/{path}"))
+    };
     Some(match name {
-        "ALLOW_BROKEN_CONDITIONALS" | "ANY_ERRORS_FATAL" | "DEFAULT_ASK_PASS" | "DEFAULT_BECOME" | "DEFAULT_BECOME_ASK_PASS" => {
-            false.into()
+        "ALLOW_BROKEN_CONDITIONALS"
+        | "ANY_ERRORS_FATAL"
+        | "DEFAULT_ASK_PASS"
+        | "DEFAULT_BECOME"
+        | "DEFAULT_BECOME_ASK_PASS" => false.into(),
+        "DEFAULT_DEBUG"
+        | "DEFAULT_FORCE_HANDLERS"
+        | "DEFAULT_KEEP_REMOTE_FILES"
+        | "DEFAULT_NO_LOG" => false.into(),
+        "ANSIBLE_PIPELINING"
+        | "DEFAULT_PRIVATE_ROLE_VARS"
+        | "DIFF_ALWAYS"
+        | "RETRY_FILES_ENABLED" => false.into(),
+        "DEFAULT_JINJA2_NATIVE" | "DISPLAY_SKIPPED_HOSTS" | "ERROR_ON_MISSING_HANDLER" => {
+            true.into()
         }
-        "DEFAULT_DEBUG" | "DEFAULT_FORCE_HANDLERS" | "DEFAULT_KEEP_REMOTE_FILES" | "DEFAULT_NO_LOG" => false.into(),
-        "ANSIBLE_PIPELINING" | "DEFAULT_PRIVATE_ROLE_VARS" | "DIFF_ALWAYS" | "RETRY_FILES_ENABLED" => false.into(),
-        "DEFAULT_JINJA2_NATIVE" | "DISPLAY_SKIPPED_HOSTS" | "ERROR_ON_MISSING_HANDLER" => true.into(),
         "HOST_KEY_CHECKING" | "INJECT_FACTS_AS_VARS" => true.into(),
         "DEFAULT_VERBOSITY" | "TASK_TIMEOUT" => 0.into(),
         "DEFAULT_EXECUTABLE" => "/bin/sh".into(),
         "DEFAULT_MANAGED_STR" => "Ansible managed".into(),
         "DEFAULT_HOST_LIST" => Value::list(["/etc/ansible/hosts".into()]),
         "DEFAULT_LOG_PATH" => Value::Null,
-        "DEFAULT_BECOME_EXE" | "DEFAULT_BECOME_FLAGS" | "DEFAULT_PRIVATE_KEY_FILE" | "DEFAULT_REMOTE_PORT" | "DEFAULT_REMOTE_USER" => {
-            Value::Null
-        }
+        "DEFAULT_BECOME_EXE"
+        | "DEFAULT_BECOME_FLAGS"
+        | "DEFAULT_PRIVATE_KEY_FILE"
+        | "DEFAULT_REMOTE_PORT"
+        | "DEFAULT_REMOTE_USER" => Value::Null,
         "DEFAULT_VAULT_PASSWORD_FILE" => Value::Null,
         "ANSIBLE_HOME" => home(".ansible").into(),
         "DEFAULT_BECOME_USER" => "root".into(),
@@ -193,10 +247,15 @@ fn default(name: &str) -> Option<Value> {
         "DEFAULT_TRANSPORT" => "ssh".into(),
         "DEFAULT_FORKS" => 5.into(),
         "DEFAULT_TIMEOUT" => 10.into(),
-        "COLLECTIONS_PATHS" => Value::list([home(".ansible/collections").into(), "/usr/share/ansible/collections".into()]),
-        "DEFAULT_ROLES_PATH" => {
-            Value::list([home(".ansible/roles").into(), "/usr/share/ansible/roles".into(), "/etc/ansible/roles".into()])
-        }
+        "COLLECTIONS_PATHS" => Value::list([
+            home(".ansible/collections").into(),
+            "/usr/share/ansible/collections".into(),
+        ]),
+        "DEFAULT_ROLES_PATH" => Value::list([
+            home(".ansible/roles").into(),
+            "/usr/share/ansible/roles".into(),
+            "/etc/ansible/roles".into(),
+        ]),
         _ => return None,
     })
 }
@@ -204,7 +263,9 @@ fn default(name: &str) -> Option<Value> {
 /// Parses a setting's text as the type of its default; it stays a string if that fails.
 fn parse_as_type_of(default: &Value, text: String) -> Value {
     match default {
-        Value::Bool(_) => bool::from_value(&Value::from(text.as_str())).map_or_else(|_| text.into(), Value::Bool),
+        Value::Bool(_) => {
+            bool::from_value(&Value::from(text.as_str())).map_or_else(|_| text.into(), Value::Bool)
+        }
         Value::Int(_) => text.parse().map_or_else(|_| text.into(), Value::Int),
         Value::List(_) => Value::list(text.split(':').map(Value::str)),
         _ => text.into(),
@@ -216,19 +277,31 @@ fn parse_as_type_of(default: &Value, text: String) -> Value {
 fn config(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let missing = request.text("on_missing")?.unwrap_or_else(|| "error".into());
     if !matches!(missing.as_str(), "error" | "skip" | "warn") {
-        return Err(refuse(format!("Invalid value '{missing}' for config 'on_missing' for 'config' lookup plugin.")));
+        return Err(refuse(format!(
+            "Invalid value '{missing}' for config 'on_missing' for 'config' lookup plugin."
+        )));
     }
     if request.option("plugin_type")?.is_some() != request.option("plugin_name")?.is_some() {
-        return Err(refuse("Both plugin_type and plugin_name are required, cannot use one without the other."));
+        return Err(refuse(
+            "Both plugin_type and plugin_name are required, cannot use one without the other.",
+        ));
     }
     if let Some(term) = request.terms.iter().find(|term| term.as_str().is_none()) {
         let kind = term.python_type();
-        return Err(refuse(format!("Invalid setting identifier, {term} is not a <class 'str'>, its a <class '{kind}'>.")));
+        return Err(refuse(format!(
+            "Invalid setting identifier, {term} is not a <class 'str'>, its a <class '{kind}'>."
+        )));
     }
     let setting = |name: String| match default(&name) {
         Some(default) => {
-            let variable = format!("ANSIBLE_{}", name.trim_start_matches("DEFAULT_").trim_start_matches("ANSIBLE_"));
-            Ok(Some(std::env::var(variable).map_or_else(|_| default.clone(), |text| parse_as_type_of(&default, text))))
+            let variable = format!(
+                "ANSIBLE_{}",
+                name.trim_start_matches("DEFAULT_").trim_start_matches("ANSIBLE_")
+            );
+            Ok(Some(
+                std::env::var(variable)
+                    .map_or_else(|_| default.clone(), |text| parse_as_type_of(&default, text)),
+            ))
         }
         None if missing != "error" => Ok(None),
         None => Err(refuse(format!("No config definition exists for '{name}'."))),

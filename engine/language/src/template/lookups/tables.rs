@@ -11,8 +11,18 @@ use protocol::value::Value;
 
 pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[("ini", ini), ("csvfile", csvfile)];
 
-const INI_OPTIONS: [&str; 10] =
-    ["type", "file", "section", "re", "encoding", "default", "case_sensitive", "allow_no_value", "allow_none", "interpolation"];
+const INI_OPTIONS: [&str; 10] = [
+    "type",
+    "file",
+    "section",
+    "re",
+    "encoding",
+    "default",
+    "case_sensitive",
+    "allow_no_value",
+    "allow_none",
+    "interpolation",
+];
 
 /// The entries of a section, in order. Keys without `=` have no value.
 type Entries = Vec<(String, Option<String>)>;
@@ -43,7 +53,12 @@ impl Ini {
             if bare.is_empty() || bare.starts_with(['#', ';']) {
                 continue;
             }
-            if let Some(name) = bare.strip_prefix('[').and_then(|l| l.split_once(']')).map(|(n, _)| n).filter(|_| !self.properties) {
+            if let Some(name) = bare
+                .strip_prefix('[')
+                .and_then(|l| l.split_once(']'))
+                .map(|(n, _)| n)
+                .filter(|_| !self.properties)
+            {
                 section = name.to_owned();
                 found |= section == self.section;
                 continue;
@@ -62,10 +77,18 @@ impl Ini {
             let (key, value) = match bare.split_once(['=', ':']) {
                 Some((key, value)) => (self.key(key.trim_end()), Some(value.trim().to_owned())),
                 None if self.allow_no_value || self.properties => (self.key(bare), None),
-                None => return Err(refuse(format!("Source contains parsing errors: {} has a line without a value: {bare}", self.file))),
+                None => {
+                    return Err(refuse(format!(
+                        "Source contains parsing errors: {} has a line without a value: {bare}",
+                        self.file
+                    )));
+                }
             };
             if target.iter().any(|(k, _)| *k == key) {
-                return Err(refuse(format!("Duplicate option in '{}': {key} of section {section}", self.file)));
+                return Err(refuse(format!(
+                    "Duplicate option in '{}': {key} of section {section}",
+                    self.file
+                )));
             }
             target.push((key, value));
         }
@@ -90,14 +113,22 @@ impl Ini {
             if let Some(tail) = after.strip_prefix('%') {
                 out.push('%');
                 rest = tail;
-            } else if let Some((name, tail)) = after.strip_prefix('(').and_then(|a| a.split_once(")s")) {
+            } else if let Some((name, tail)) =
+                after.strip_prefix('(').and_then(|a| a.split_once(")s"))
+            {
                 let key = self.key(name);
                 let found = entries.iter().find(|(k, _)| *k == key).and_then(|(_, v)| v.clone());
-                let found = found.ok_or_else(|| refuse(format!("Bad value substitution: there is no option '{name}' for '{value}'")))?;
+                let found = found.ok_or_else(|| {
+                    refuse(format!(
+                        "Bad value substitution: there is no option '{name}' for '{value}'"
+                    ))
+                })?;
                 out.push_str(&self.filled(&found, entries, depth + 1)?);
                 rest = tail;
             } else {
-                return Err(refuse(format!("'%' must be followed by '%' or '(', found: '%{after}'")));
+                return Err(refuse(format!(
+                    "'%' must be followed by '%' or '(', found: '%{after}'"
+                )));
             }
         }
         out.push_str(rest);
@@ -110,10 +141,15 @@ fn ini(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     for term in request.texts() {
         let inline = Inline::parse(&term, &INI_OPTIONS)?;
         if inline.key.is_empty() {
-            return Err(refuse(format!("No key to look up was provided as first term within string inline options: {term}")));
+            return Err(refuse(format!(
+                "No key to look up was provided as first term within string inline options: {term}"
+            )));
         }
-        let text = |name: &str, other: &str| Ok::<_, Error>(inline.text(request, name)?.unwrap_or_else(|| other.to_owned()));
-        let flag = |name: &str, other: bool| Ok::<_, Error>(inline.flag(request, name)?.unwrap_or(other));
+        let text = |name: &str, other: &str| {
+            Ok::<_, Error>(inline.text(request, name)?.unwrap_or_else(|| other.to_owned()))
+        };
+        let flag =
+            |name: &str, other: bool| Ok::<_, Error>(inline.flag(request, name)?.unwrap_or(other));
         let ini = Ini {
             file: text("file", "ansible.ini")?,
             section: text("section", "global")?,
@@ -125,7 +161,11 @@ fn ini(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         let (_, read) = bytes(request, &ini.file, "files")?;
         let read = decoded(&read, &text("encoding", "utf-8")?)?;
         let (own, usual) = ini.entries(&read)?;
-        let all: Entries = own.iter().chain(usual.iter().filter(|(k, _)| !own.iter().any(|(o, _)| o == k))).cloned().collect();
+        let all: Entries = own
+            .iter()
+            .chain(usual.iter().filter(|(k, _)| !own.iter().any(|(o, _)| o == k)))
+            .cloned()
+            .collect();
         if flag("re", false)? {
             let pattern = patterns::pattern(&inline.key, !ini.case_sensitive, false)?;
             for (_, value) in all.iter().filter(|(k, _)| pattern.is_match(k).unwrap_or(false)) {
@@ -179,7 +219,8 @@ fn rows(text: &str, delimiter: char, quote: char) -> Vec<Vec<String>> {
     rows
 }
 
-const CSV_OPTIONS: [&str; 7] = ["file", "delimiter", "encoding", "col", "keycol", "default", "quotechar"];
+const CSV_OPTIONS: [&str; 7] =
+    ["file", "delimiter", "encoding", "col", "keycol", "default", "quotechar"];
 
 fn csvfile(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let missing = || refuse("Search key is required but was not found");
@@ -194,9 +235,9 @@ fn csvfile(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         }
         let column = |name: &str, other: usize| match inline.text(request, name)? {
             None => Ok(other),
-            Some(text) => {
-                text.trim().parse().map_err(|_| refuse(format!("Option '{name}' has an invalid value: '{text}' is no whole number")))
-            }
+            Some(text) => text.trim().parse().map_err(|_| {
+                refuse(format!("Option '{name}' has an invalid value: '{text}' is no whole number"))
+            }),
         };
         let (wanted, key) = (column("col", 1)?, column("keycol", 0)?);
         let single = |name: &str, other: char| {
@@ -207,8 +248,14 @@ fn csvfile(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             })
         };
         let (delimiter, quote) = (single("delimiter", '\t')?, single("quotechar", '"')?);
-        let (_, text) = contents(request, &inline.text(request, "file")?.unwrap_or_else(|| "ansible.csv".into()), "files")?;
-        let row = rows(&text, delimiter, quote).into_iter().find(|row| row.get(key).is_some_and(|k| *k == inline.key));
+        let (_, text) = contents(
+            request,
+            &inline.text(request, "file")?.unwrap_or_else(|| "ansible.csv".into()),
+            "files",
+        )?;
+        let row = rows(&text, delimiter, quote)
+            .into_iter()
+            .find(|row| row.get(key).is_some_and(|k| *k == inline.key));
         match row.and_then(|mut row| (wanted < row.len()).then(|| row.swap_remove(wanted))) {
             Some(field) => out.push(Value::from(field)),
             None => match (inline.text(request, "default")?, request.option("default")?) {

@@ -29,16 +29,26 @@ fn url(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 /// Fetches a URL, including `file://`, with the lookup's options and returns the body. Fails on an
 /// HTTP status of 300 or above.
 fn fetch(request: &Request<'_>, address: &str) -> Result<Vec<u8>, Error> {
-    let failed = |why: String| refuse(format!("Failed lookup url for {}: {why}", http::without_password(address)));
+    let failed = |why: String| {
+        refuse(format!("Failed lookup url for {}: {why}", http::without_password(address)))
+    };
     if let Some(path) = address.strip_prefix("file://") {
         return std::fs::read(path).map_err(|e| failed(format!("<urlopen error {e}>")));
     }
     let text = |name| setting(request, name).map(|v| v.map(|v| v.to_string()));
-    let seconds = text("timeout")?.and_then(|t| t.parse().ok()).filter(|t: &f64| *t > 0.0).unwrap_or(10.0);
+    let seconds =
+        text("timeout")?.and_then(|t| t.parse().ok()).filter(|t: &f64| *t > 0.0).unwrap_or(10.0);
     let headers = setting(request, "headers")?.unwrap_or_default();
-    let login = text("username")?.map(|user| Ok::<_, Error>((user, text("password")?.unwrap_or_default()))).transpose()?;
+    let login = text("username")?
+        .map(|user| Ok::<_, Error>((user, text("password")?.unwrap_or_default())))
+        .transpose()?;
     let asked = http::Request {
-        headers: headers.as_map().into_iter().flatten().map(|(k, v)| (k.to_string(), v.to_string())).collect(),
+        headers: headers
+            .as_map()
+            .into_iter()
+            .flatten()
+            .map(|(k, v)| (k.to_string(), v.to_string()))
+            .collect(),
         timeout: Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX),
         validate_certs: flag(request, "validate_certs", true)?,
         use_proxy: flag(request, "use_proxy", true)?,
@@ -59,7 +69,10 @@ fn fetch(request: &Request<'_>, address: &str) -> Result<Vec<u8>, Error> {
     match answer.status {
         Some(status) if status >= 300 => {
             let address = http::without_password(address);
-            Err(refuse(format!("Received HTTP error for {address}: HTTP Error {status}: {}", answer.reason)))
+            Err(refuse(format!(
+                "Received HTTP error for {address}: HTTP Error {status}: {}",
+                answer.reason
+            )))
         }
         _ => Ok(answer.body.into_vec()),
     }
@@ -75,10 +88,13 @@ fn setting(request: &Request<'_>, name: &str) -> Result<Option<Value>, Error> {
     request.frame.lookup(&format!("ansible_lookup_url_{name}")).map(|v| argument(&v)).transpose()
 }
 
-/// Returns a boolean option, from the call or the variable `ansible_lookup_url_NAME`, or `other` if it is not set.
+/// Returns a boolean option, from the call or the variable `ansible_lookup_url_NAME`, or `other` if
+/// it is not set.
 fn flag(request: &Request<'_>, name: &str, other: bool) -> Result<bool, Error> {
     use modules::shared_arguments::FromValue;
     setting(request, name)?.map_or(Ok(other), |v| {
-        bool::from_value(&v).map_err(|_| refuse(format!("the option `{name}` of the url lookup is yes or no, not {v}")))
+        bool::from_value(&v).map_err(|_| {
+            refuse(format!("the option `{name}` of the url lookup is yes or no, not {v}"))
+        })
     })
 }

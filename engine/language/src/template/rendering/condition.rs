@@ -20,7 +20,9 @@ pub(crate) fn condition(node: &Node, frame: &Arc<Frame>) -> Result<Condition> {
         Data::Bool(b) => Ok(said(*b)),
         Data::Str(text) => expression(text, node, frame),
         Data::Null => Ok(Condition::True),
-        Data::Unsafe(inner) if inner.as_str().is_some() => Err(Box::new(untrusted_error(inner.as_str().unwrap_or_default(), node))),
+        Data::Unsafe(inner) if inner.as_str().is_some() => {
+            Err(Box::new(untrusted_error(inner.as_str().unwrap_or_default(), node)))
+        }
         _ => Err(Box::new(no_condition(node))),
     }
 }
@@ -31,7 +33,10 @@ pub(crate) fn no_condition(node: &Node) -> Diagnostic {
     match node.data() {
         Data::Map(_) | Data::List(_) => {
             let error = error.said("Conditional expressions must be strings.");
-            Diagnostic { hints: vec!["write it as text, e.g. `when: size > 1`".to_owned()], ..error }
+            Diagnostic {
+                hints: vec!["write it as text, e.g. `when: size > 1`".to_owned()],
+                ..error
+            }
         }
         _ => error,
     }
@@ -44,7 +49,8 @@ fn said(truth: bool) -> Condition {
 
 /// Returns the variables that a condition reads.
 pub(crate) fn names(text: &str, place: &Place) -> Result<Names> {
-    template(text).map_or_else(|| Ok(Names::default()), |template| variables::names(&template, place))
+    template(text)
+        .map_or_else(|| Ok(Names::default()), |template| variables::names(&template, place))
 }
 
 /// Converts a bare expression to a `{{ … }}` template; `None` if it is empty. Text with `{% … %}`
@@ -67,12 +73,19 @@ fn expression(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condition> 
         return block(text, node, frame);
     }
     let Some(template) = template(text) else {
-        return if allows_broken_conditions() { Ok(Condition::True) } else { Err(Box::new(empty_error(node))) };
+        return if allows_broken_conditions() {
+            Ok(Condition::True)
+        } else {
+            Err(Box::new(empty_error(node)))
+        };
     };
-    let value = as_data(node.place(), frame, || evaluate_expression(&template, node.place(), frame))
-        .map_err(|e| Box::new(as_condition_error(*e)))?;
+    let value =
+        as_data(node.place(), frame, || evaluate_expression(&template, node.place(), frame))
+            .map_err(|e| Box::new(as_condition_error(*e)))?;
     if let Some(what) = value.first_unknown() {
-        let truth = lone(&template).and_then(|inner| partial_condition::truth(inner, &mut |part| evaluate_part(part, node, frame)));
+        let truth = lone(&template).and_then(|inner| {
+            partial_condition::truth(inner, &mut |part| evaluate_part(part, node, frame))
+        });
         return Ok(truth.map_or_else(|| Condition::Unknown(what.to_owned()), said));
     }
     match value.reveal() {
@@ -80,7 +93,10 @@ fn expression(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condition> 
         // `{{ name }}` may yield a condition that the user wrote elsewhere. Strings from hosts are
         // never evaluated.
         Value::Str(said) if lone(text).is_some() => {
-            match !is_template(said) && reads_variables(text, node.place()) && frame.is_written(said) {
+            match !is_template(said)
+                && reads_variables(text, node.place())
+                && frame.is_written(said)
+            {
                 true => condition(&Node::new(node.place().clone(), Data::Str(said.clone())), frame),
                 false => Err(Box::new(untrusted_error(said, node))),
             }
@@ -93,13 +109,17 @@ fn expression(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condition> 
 /// Evaluates a part of a condition to a boolean; `None` if it fails or is unknown until apply.
 fn evaluate_part(part: &str, node: &Node, frame: &Arc<Frame>) -> Option<bool> {
     let template = template(part)?;
-    let value = as_data(node.place(), frame, || evaluate_expression(&template, node.place(), frame)).ok()?;
+    let value =
+        as_data(node.place(), frame, || evaluate_expression(&template, node.place(), frame))
+            .ok()?;
     value.first_unknown().is_none().then(|| value.reveal().truthy())
 }
 
-/// Evaluates a condition that has `{% … %}` blocks by rendering it; it must print `True` or `False`.
+/// Evaluates a condition that has `{% … %}` blocks by rendering it; it must print `True` or
+/// `False`.
 fn block(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condition> {
-    let value = as_data(node.place(), frame, || evaluate(text, node.place(), frame)).map_err(|e| Box::new(as_condition_error(*e)))?;
+    let value = as_data(node.place(), frame, || evaluate(text, node.place(), frame))
+        .map_err(|e| Box::new(as_condition_error(*e)))?;
     if let Some(what) = value.first_unknown() {
         return Ok(Condition::Unknown(what.to_owned()));
     }
@@ -124,7 +144,8 @@ pub fn reads_variables(text: &str, place: &Place) -> bool {
 
 /// Returns the error for an empty condition.
 fn empty_error(node: &Node) -> Diagnostic {
-    let error = Diagnostic::new(Kind::Template, "a condition is empty").said("Empty conditional expressions are not allowed.");
+    let error = Diagnostic::new(Kind::Template, "a condition is empty")
+        .said("Empty conditional expressions are not allowed.");
     error.at(node.place()).hint("leave it out, or write what must hold")
 }
 
@@ -142,7 +163,10 @@ fn untrusted_error(text: &str, node: &Node) -> Diagnostic {
 /// Rewords a template error as Ansible does for a condition that cannot be evaluated.
 fn as_condition_error(error: Diagnostic) -> Diagnostic {
     if let Some(rest) = error.words().strip_prefix("Syntax error in template: ") {
-        let words = format!("Syntax error in expression: {}", rest.replace("end of print statement", "end of template"));
+        let words = format!(
+            "Syntax error in expression: {}",
+            rest.replace("end of print statement", "end of template")
+        );
         return error.said(words);
     }
     if let Some(rest) = error.words().strip_prefix("Error rendering template: ") {
@@ -150,7 +174,9 @@ fn as_condition_error(error: Diagnostic) -> Diagnostic {
         return error.said(words);
     }
     // A plugin's error needs no prefix.
-    let is_of_plugin = ["The lookup plugin", "The filter plugin", "The test plugin"].iter().any(|start| error.words().starts_with(start));
+    let is_of_plugin = ["The lookup plugin", "The filter plugin", "The test plugin"]
+        .iter()
+        .any(|start| error.words().starts_with(start));
     if is_of_plugin { error } else { error.said_while("Error while evaluating conditional") }
 }
 
@@ -159,22 +185,33 @@ fn not_boolean_error(value: &Value) -> Diagnostic {
     let kind = value.type_name();
     let truth = if value.truthy() { "True" } else { "False" };
     let python = value.python_type();
-    let words = format!("Conditional result ({truth}) was derived from value of type '{python}'. Conditionals must have a boolean result.");
-    let error = Diagnostic::new(Kind::Template, format!("a condition must be true or false, this one is of type {kind}")).said(words);
+    let words = format!(
+        "Conditional result ({truth}) was derived from value of type '{python}'. Conditionals must have a boolean result."
+    );
+    let error = Diagnostic::new(
+        Kind::Template,
+        format!("a condition must be true or false, this one is of type {kind}"),
+    )
+    .said(words);
     match value {
         Value::Str(_) => error.hint("add `| bool` to read the text as a truth value"),
-        Value::List(_) | Value::Map(_) => error.hint("add `| length > 0` to ask whether it has entries"),
-        Value::Int(_) | Value::Float(_) => error.hint("compare the number, e.g. `!= 0`, or add `| bool`"),
+        Value::List(_) | Value::Map(_) => {
+            error.hint("add `| length > 0` to ask whether it has entries")
+        }
+        Value::Int(_) | Value::Float(_) => {
+            error.hint("compare the number, e.g. `!= 0`, or add `| bool`")
+        }
         Value::Null => error.hint("add `is not none`, or `| default(false)`"),
         _ => error,
     }
 }
 
-/// Rewrites templates inside a condition as parts of its expression: `"{{ x }}" == "y"` becomes `(x) == "y"`, and `"{{ x }}/z"` becomes
-/// `((x) ~ "/z")`.
+/// Rewrites templates inside a condition as parts of its expression: `"{{ x }}" == "y"` becomes
+/// `(x) == "y"`, and `"{{ x }}/z"` becomes `((x) ~ "/z")`.
 fn inline_templates(text: &str) -> String {
-    static PART: LazyLock<Option<fancy_regex::Regex>> =
-        LazyLock::new(|| fancy_regex::Regex::new(r#"(?s)'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|\{\{(.*?)\}\}"#).ok());
+    static PART: LazyLock<Option<fancy_regex::Regex>> = LazyLock::new(|| {
+        fancy_regex::Regex::new(r#"(?s)'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|\{\{(.*?)\}\}"#).ok()
+    });
     let Some(part) = PART.as_ref() else { return text.to_owned() };
     let replaced = |found: &fancy_regex::Captures<'_, str>| match (found.get(1), found.get(0)) {
         (Some(inner), _) => format!("({})", inner.as_str().trim_matches('-').trim()),
@@ -183,8 +220,8 @@ fn inline_templates(text: &str) -> String {
     part.replace_all(text, replaced).into_owned()
 }
 
-/// Rewrites a quoted string literal that contains templates as a `~` concatenation. One that is a single template becomes its expression,
-/// which keeps the value's type.
+/// Rewrites a quoted string literal that contains templates as a `~` concatenation. One that is a
+/// single template becomes its expression, which keeps the value's type.
 fn literal_to_concatenation(constant: &str) -> String {
     let (quote, mut rest) = (&constant[..1], &constant[1..constant.len() - 1]);
     let mut parts = Vec::new();

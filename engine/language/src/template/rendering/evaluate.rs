@@ -20,25 +20,43 @@ use std::sync::Arc;
 /// Renders a template nested in a string of another template, such as a lookup argument.
 pub(crate) fn nested(text: &str) -> std::result::Result<JinjaValue, Error> {
     let Some(frame) = Frame::running() else { return Ok(JinjaValue::from(text)) };
-    evaluate(text, &Place::nowhere("an argument of a lookup"), &frame).map_err(|problem| from_diagnostic(*problem))
+    evaluate(text, &Place::nowhere("an argument of a lookup"), &frame)
+        .map_err(|problem| from_diagnostic(*problem))
 }
 
 /// Renders the string at `place`. A lone expression returns its value; anything else returns a
 /// string.
 pub(crate) fn evaluate(text: &str, place: &Place, frame: &Arc<Frame>) -> Result<JinjaValue> {
-    let (syntax, body, _) = Syntax::of(text).map_err(|e| Box::new(diagnose(&e, place, None, frame)))?;
-    let value = run(&syntax, &template_name::of_playbook(without_last_break(&syntax.normalize_newlines(body))), place, None, frame)?;
+    let (syntax, body, _) =
+        Syntax::of(text).map_err(|e| Box::new(diagnose(&e, place, None, frame)))?;
+    let value = run(
+        &syntax,
+        &template_name::of_playbook(without_last_break(&syntax.normalize_newlines(body))),
+        place,
+        None,
+        frame,
+    )?;
     Ok(with_breaks(value, body, "\n"))
 }
 
 /// Renders a bare expression, whose string literals use Jinja's escapes.
-pub(crate) fn evaluate_expression(text: &str, place: &Place, frame: &Arc<Frame>) -> Result<JinjaValue> {
+pub(crate) fn evaluate_expression(
+    text: &str,
+    place: &Place,
+    frame: &Arc<Frame>,
+) -> Result<JinjaValue> {
     evaluate_with(&Syntax::default(), text, place, None, frame)
 }
 
 /// Renders text with a custom syntax. For a file, `file` is the number of lines that precede the
 /// text.
-pub(crate) fn evaluate_with(syntax: &Syntax, text: &str, place: &Place, file: Option<usize>, frame: &Arc<Frame>) -> Result<JinjaValue> {
+pub(crate) fn evaluate_with(
+    syntax: &Syntax,
+    text: &str,
+    place: &Place,
+    file: Option<usize>,
+    frame: &Arc<Frame>,
+) -> Result<JinjaValue> {
     let value = run(syntax, &template_name::of_text(without_last_break(text)), place, file, frame)?;
     Ok(with_breaks(value, text, &syntax.newline))
 }
@@ -53,7 +71,8 @@ fn count_trailing_newlines(text: &str) -> usize {
     text[text.trim_end_matches(['\r', '\n']).len()..].matches('\n').count()
 }
 
-/// Appends line breaks to a string result until it ends with as many as its template, as Ansible does.
+/// Appends line breaks to a string result until it ends with as many as its template, as Ansible
+/// does.
 pub(super) fn with_breaks(value: JinjaValue, template: &str, newline: &str) -> JinjaValue {
     let Some(text) = value.as_str().filter(|_| !omit::is_omitted(&value)) else { return value };
     match count_trailing_newlines(template).saturating_sub(count_trailing_newlines(text)) {
@@ -62,11 +81,21 @@ pub(super) fn with_breaks(value: JinjaValue, template: &str, newline: &str) -> J
     }
 }
 
-/// Renders a template by its encoded `template_name`, and converts a failure to a diagnostic at `place`. For a file, `file` is how many
-/// lines precede the text.
-pub(super) fn run(syntax: &Syntax, name: &str, place: &Place, file: Option<usize>, frame: &Arc<Frame>) -> Result<JinjaValue> {
+/// Renders a template by its encoded `template_name`, and converts a failure to a diagnostic at
+/// `place`. For a file, `file` is how many lines precede the text.
+pub(super) fn run(
+    syntax: &Syntax,
+    name: &str,
+    place: &Place,
+    file: Option<usize>,
+    frame: &Arc<Frame>,
+) -> Result<JinjaValue> {
     let names = JinjaValue::from_object(Names(frame.clone()));
-    let render = || printed::value_of(|| defined::without_unfinished_tests(|| frame.engine().render(syntax, name, names)));
+    let render = || {
+        printed::value_of(|| {
+            defined::without_unfinished_tests(|| frame.engine().render(syntax, name, names))
+        })
+    };
     let folder = file.and_then(|_| place.source.path().parent());
     let result = files::within(folder, || memory::with_place(place, || frame.run(render)));
     result.map_err(|e| match taint::is_unknown() {
@@ -76,10 +105,17 @@ pub(super) fn run(syntax: &Syntax, name: &str, place: &Place, file: Option<usize
     })
 }
 
-/// Runs `compute` and returns its result as data. It is unknown if something unknown was used, and secret if a secret was.
-pub(crate) fn as_data(place: &Place, frame: &Arc<Frame>, compute: impl FnOnce() -> Result<JinjaValue>) -> Result<Value> {
-    let (result, used) =
-        taint::isolated(|| compute().and_then(|value| data(&value).map_err(|e| Box::new(diagnose(&e, place, None, frame)))));
+/// Runs `compute` and returns its result as data. It is unknown if something unknown was used, and
+/// secret if a secret was.
+pub(crate) fn as_data(
+    place: &Place,
+    frame: &Arc<Frame>,
+    compute: impl FnOnce() -> Result<JinjaValue>,
+) -> Result<Value> {
+    let (result, used) = taint::isolated(|| {
+        compute()
+            .and_then(|value| data(&value).map_err(|e| Box::new(diagnose(&e, place, None, frame))))
+    });
     let result = used.redact(result, frame.engine().vault());
     let value = match (used.unknown.is_empty(), result) {
         (false, _) => Value::unknown(used.names()),
@@ -95,7 +131,8 @@ pub(crate) fn as_data(place: &Place, frame: &Arc<Frame>, compute: impl FnOnce() 
 pub(crate) fn node_value(node: &Node, frame: &Arc<Frame>) -> Result<Value> {
     match node.data() {
         Data::Str(text) if is_template(text) => {
-            let value = as_data(node.place(), frame, || evaluate(text, node.place(), frame)).map(without_omitted)?;
+            let value = as_data(node.place(), frame, || evaluate(text, node.place(), frame))
+                .map(without_omitted)?;
             Ok(with_secrecy(value, node, frame))
         }
         Data::List(items) => {
@@ -109,7 +146,8 @@ pub(crate) fn node_value(node: &Node, frame: &Arc<Frame>) -> Result<Value> {
             Ok(Value::list(out))
         }
         Data::Map(pairs) => {
-            let mut out = protocol::value::Map::with_capacity_and_hasher(pairs.len(), Default::default());
+            let mut out =
+                protocol::value::Map::with_capacity_and_hasher(pairs.len(), Default::default());
             for (key, item) in pairs {
                 let value = node_value(item, frame)?;
                 if !is_omitted(&value) {

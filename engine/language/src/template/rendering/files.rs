@@ -36,14 +36,16 @@ pub(super) fn within<T>(folder: Option<&Path>, render: impl FnOnce() -> T) -> T 
     result
 }
 
-/// Finds the file that `include`, `import` or `extends` names, and returns its path and its text with the line endings of `syntax`.
+/// Finds the file that `include`, `import` or `extends` names, and returns its path and its text
+/// with the line endings of `syntax`.
 pub(crate) fn find(name: &str, parent: &str, syntax: &Syntax) -> Option<(PathBuf, String)> {
     if crate::template::scope::guess::is_guess() {
         return None;
     }
     // Ansible searches beside the task's own template, however deep the include is nested.
     let beside_outermost = FOLDERS.with_borrow(|folders| folders.last().cloned());
-    let beside_parent = template_name::file_of(parent).and_then(|(path, _)| path.parent().map(Path::to_owned));
+    let beside_parent =
+        template_name::file_of(parent).and_then(|(path, _)| path.parent().map(Path::to_owned));
     let frame = Frame::running();
     let folders = frame.as_ref().map(|f| f.search_path("templates")).unwrap_or_default();
     folders.into_iter().chain(beside_outermost).chain(beside_parent).find_map(|folder| {
@@ -56,31 +58,46 @@ pub(crate) fn find(name: &str, parent: &str, syntax: &Syntax) -> Option<(PathBuf
             taint::mark_secret();
         }
         let (_, body, _) = Syntax::of(source.text()).ok()?;
-        Some((path, byte_text::escaped(without_last_break(&syntax.normalize_newlines(body)).to_owned())))
+        Some((
+            path,
+            byte_text::escaped(without_last_break(&syntax.normalize_newlines(body)).to_owned()),
+        ))
     })
 }
 
 /// Applies the options and the `#jinja2:` header of a template file. Returns its syntax, its body
 /// with normalised line endings, and the number of header lines.
-pub(super) fn body_of<'t>(text: &'t str, options: &[(&str, String)]) -> std::result::Result<(Syntax, Cow<'t, str>, usize), Error> {
+pub(super) fn body_of<'t>(
+    text: &'t str,
+    options: &[(&str, String)],
+) -> std::result::Result<(Syntax, Cow<'t, str>, usize), Error> {
     let mut syntax = Syntax::default();
     for (name, value) in options {
         syntax.set(name, value);
     }
     let (syntax, body, lines) = syntax.with_header(text)?;
     let body = syntax.normalize_newlines(body);
-    let body = if body.is_ascii() { body } else { Cow::Owned(byte_text::escaped(body.into_owned())) };
+    let body =
+        if body.is_ascii() { body } else { Cow::Owned(byte_text::escaped(body.into_owned())) };
     Ok((syntax, body, lines))
 }
 
 /// Renders the content of a template file to a string. The file's header overrides `options`.
-pub(crate) fn render_file(text: &str, options: &[(&str, String)], place: &Place, frame: &Arc<Frame>) -> Result<Value> {
-    let (syntax, body, lines) = body_of(text, options).map_err(|e| Box::new(diagnose(&e, place, None, frame)))?;
+pub(crate) fn render_file(
+    text: &str,
+    options: &[(&str, String)],
+    place: &Place,
+    frame: &Arc<Frame>,
+) -> Result<Value> {
+    let (syntax, body, lines) =
+        body_of(text, options).map_err(|e| Box::new(diagnose(&e, place, None, frame)))?;
     as_data(place, frame, || {
         let value = evaluate_with(&syntax, &body, place, Some(lines), frame)?;
         match value.kind() {
             ValueKind::None => Ok(JinjaValue::from("")),
-            _ => printed(&value).map(JinjaValue::from).map_err(|e| Box::new(diagnose(&e, place, Some(lines), frame))),
+            _ => printed(&value)
+                .map(JinjaValue::from)
+                .map_err(|e| Box::new(diagnose(&e, place, Some(lines), frame))),
         }
     })
 }

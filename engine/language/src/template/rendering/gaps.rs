@@ -5,7 +5,9 @@ use super::evaluate::{run, with_breaks, without_last_break};
 use super::files::body_of;
 use crate::source::Place;
 use crate::template::syntax::delimiters::Syntax;
-use crate::template::syntax::rewrite::{BEGIN_GAPS, ENCLOSED, END_GAPS, FORGET, HAS_GAPS, KEEP_GAPS, OPEN, TOLD, UNKNOWN};
+use crate::template::syntax::rewrite::{
+    BEGIN_GAPS, ENCLOSED, END_GAPS, FORGET, HAS_GAPS, KEEP_GAPS, OPEN, TOLD, UNKNOWN,
+};
 use crate::template::syntax::{is_template, template_name};
 use crate::template::values::convert::printed;
 use crate::template::values::errors::refuse;
@@ -37,11 +39,13 @@ pub(crate) fn add(environment: &mut Environment<'static>) {
     environment.add_function(OPEN, is_open);
     environment.add_function(TOLD, || LAST_KNOWN_VALUE.replace(JinjaValue::UNDEFINED));
     environment.add_global(UNKNOWN, JinjaValue::from_object(Gap { secret: false }));
-    environment.add_function(FORGET, || -> Result<bool, Error> { Err(refuse("what is unknown changes a list, or leaves a loop")) });
+    environment.add_function(FORGET, || -> Result<bool, Error> {
+        Err(refuse("what is unknown changes a list, or leaves a loop"))
+    });
 }
 
-/// Starts tracking what an expression depends on; inside it, unknown values become placeholders instead of stopping the template. Always
-/// returns true.
+/// Starts tracking what an expression depends on; inside it, unknown values become placeholders
+/// instead of stopping the template. Always returns true.
 fn begin() -> bool {
     let before = (taint::begin(), taint::allow_gaps(true));
     OPEN_EXPRESSIONS.with_borrow_mut(|begun| begun.push(before));
@@ -55,7 +59,8 @@ fn touched() -> Touched {
     taint::take_since(before)
 }
 
-/// Ends a printed expression and returns what to print: its value, `GAP` if it depends on an unknown value, or `REDACTED` if on a secret.
+/// Ends a printed expression and returns what to print: its value, `GAP` if it depends on an
+/// unknown value, or `REDACTED` if on a secret.
 fn end(_: bool, value: JinjaValue) -> JinjaValue {
     match touched() {
         Touched::Nothing => value,
@@ -67,7 +72,8 @@ fn end(_: bool, value: JinjaValue) -> JinjaValue {
     }
 }
 
-/// Ends an assigned value or macro argument: returns it, or a `Gap` placeholder if it depends on an unknown value or a secret.
+/// Ends an assigned value or macro argument: returns it, or a `Gap` placeholder if it depends on an
+/// unknown value or a secret.
 fn keep(_: bool, value: JinjaValue) -> JinjaValue {
     match touched() {
         Touched::Nothing => value,
@@ -85,8 +91,8 @@ fn enclosed() -> bool {
     true
 }
 
-/// Returns a local variable's or macro call's value unchanged, after marking the running expression as unknown or secret if the value holds
-/// a placeholder.
+/// Returns a local variable's or macro call's value unchanged, after marking the running expression
+/// as unknown or secret if the value holds a placeholder.
 fn check(value: JinjaValue) -> JinjaValue {
     match value.downcast_object_ref::<Gap>() {
         Some(Gap { secret: true }) => taint::mark_secret(),
@@ -97,8 +103,8 @@ fn check(value: JinjaValue) -> JinjaValue {
     value
 }
 
-/// Ends an `if` condition or a loop's iterable. Returns true if it depends on an unknown value or a secret; otherwise stores the value for
-/// `TOLD`.
+/// Ends an `if` condition or a loop's iterable. Returns true if it depends on an unknown value or a
+/// secret; otherwise stores the value for `TOLD`.
 fn is_open(_: bool, value: JinjaValue) -> bool {
     let is_open = !matches!(touched(), Touched::Nothing);
     LAST_KNOWN_VALUE.set(if is_open { JinjaValue::UNDEFINED } else { value });
@@ -121,23 +127,52 @@ fn without_unfinished<T>(render: impl FnOnce() -> T) -> T {
 
 /// Renders a template file partially, with `GAP` for unknown values and [`REDACTED`] for secrets.
 /// Returns `None` on an error, or if those values cannot be separated from the rest.
-pub(crate) fn file_with_gaps(text: &str, options: &[(&str, String)], place: &Place, frame: &Arc<Frame>) -> Option<String> {
+pub(crate) fn file_with_gaps(
+    text: &str,
+    options: &[(&str, String)],
+    place: &Place,
+    frame: &Arc<Frame>,
+) -> Option<String> {
     let (syntax, body, lines) = body_of(text, options).ok()?;
-    with_gaps(&syntax, &template_name::of_text(without_last_break(&body)), &body, place, Some(lines), frame)
+    with_gaps(
+        &syntax,
+        &template_name::of_text(without_last_break(&body)),
+        &body,
+        place,
+        Some(lines),
+        frame,
+    )
 }
 
 /// Renders a playbook string partially, as `file_with_gaps` does. Also returns `None` if the string
 /// is not a template or comes from an encrypted file.
 pub(crate) fn text_with_gaps(node: &Node, frame: &Arc<Frame>) -> Option<String> {
-    let text = node.as_str().filter(|text| is_template(text) && !node.place().source.is_secret())?;
+    let text =
+        node.as_str().filter(|text| is_template(text) && !node.place().source.is_secret())?;
     let (syntax, body, _) = Syntax::of(text).ok()?;
-    with_gaps(&syntax, &template_name::of_playbook(without_last_break(&syntax.normalize_newlines(body))), body, node.place(), None, frame)
+    with_gaps(
+        &syntax,
+        &template_name::of_playbook(without_last_break(&syntax.normalize_newlines(body))),
+        body,
+        node.place(),
+        None,
+        frame,
+    )
 }
 
-/// Renders the template `name` with placeholders; `None` if it fails, or uses an unknown value or a secret that no placeholder covers.
-fn with_gaps(syntax: &Syntax, name: &str, body: &str, place: &Place, file: Option<usize>, frame: &Arc<Frame>) -> Option<String> {
+/// Renders the template `name` with placeholders; `None` if it fails, or uses an unknown value or a
+/// secret that no placeholder covers.
+fn with_gaps(
+    syntax: &Syntax,
+    name: &str,
+    body: &str,
+    place: &Place,
+    file: Option<usize>,
+    frame: &Arc<Frame>,
+) -> Option<String> {
     let name = template_name::with_gaps(name);
-    let (result, used) = taint::isolated(|| without_unfinished(|| run(syntax, &name, place, file, frame)));
+    let (result, used) =
+        taint::isolated(|| without_unfinished(|| run(syntax, &name, place, file, frame)));
     if used.secret || !used.unknown.is_empty() {
         return None;
     }

@@ -69,7 +69,10 @@ fn report_out_of_memory(size: usize) {
     // set.
     if let Some(place) = unsafe { place.as_ref() } {
         let mut stderr = std::io::stderr();
-        let _ = writeln!(stderr, "error: there is not enough memory for this template: it asked for {size} bytes more");
+        let _ = writeln!(
+            stderr,
+            "error: there is not enough memory for this template: it asked for {size} bytes more"
+        );
         let _ = writeln!(stderr, "  --> {place}");
         std::process::exit(EXIT_FAILED.into());
     }

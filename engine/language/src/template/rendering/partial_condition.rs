@@ -11,13 +11,15 @@ pub(crate) fn truth(condition: &str, answer: &mut dyn FnMut(&str) -> Option<bool
         return None;
     }
     for (joint, decisive) in [("or", true), ("and", false)] {
-        let joints: Vec<usize> = words.iter().filter(|(_, word)| *word == joint).map(|(at, _)| *at).collect();
+        let joints: Vec<usize> =
+            words.iter().filter(|(_, word)| *word == joint).map(|(at, _)| *at).collect();
         if joints.is_empty() {
             continue;
         }
         let starts = std::iter::once(0).chain(joints.iter().map(|at| at + joint.len()));
         let ends = joints.iter().copied().chain([condition.len()]);
-        let answers: Vec<Option<bool>> = starts.zip(ends).map(|(from, to)| part(&condition[from..to], answer)).collect();
+        let answers: Vec<Option<bool>> =
+            starts.zip(ends).map(|(from, to)| part(&condition[from..to], answer)).collect();
         return match answers.contains(&Some(decisive)) {
             true => Some(decisive),
             false => answers.iter().all(Option::is_some).then_some(!decisive),
@@ -39,7 +41,9 @@ fn part(text: &str, answer: &mut dyn FnMut(&str) -> Option<bool>) -> Option<bool
 /// Strips parentheses that enclose the whole string.
 fn strip_parentheses(text: &str) -> &str {
     let text = text.trim();
-    let Some(inner) = text.strip_prefix('(').and_then(|text| text.strip_suffix(')')) else { return text };
+    let Some(inner) = text.strip_prefix('(').and_then(|text| text.strip_suffix(')')) else {
+        return text;
+    };
     let mut depth = 0_i64;
     let closes_early = outside_quotes(inner).any(|(_, c)| {
         depth += i64::from(c == '(') - i64::from(c == ')');

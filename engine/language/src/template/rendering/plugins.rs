@@ -53,21 +53,32 @@ pub(crate) fn installed_lookup(name: &str) -> Result<Option<Plugin>, Error> {
 
 fn is_of_native_collection(name: &str) -> bool {
     let collection = name.split('.').next().unwrap_or_default();
-    name.split('.').count() > 2 && NATIVE_COLLECTIONS.contains(&collection) && !name.starts_with("ansible.legacy.")
+    name.split('.').count() > 2
+        && NATIVE_COLLECTIONS.contains(&collection)
+        && !name.starts_with("ansible.legacy.")
 }
 
 /// Returns a plugin's name after following its collection's redirects.
 ///
 /// # Errors
 /// The plugin was removed, or its redirects are broken.
-pub(crate) fn redirected<'n>(kind: Kind, name: &'n str, native: &[&str]) -> crate::diagnostic::Result<Cow<'n, str>> {
-    if name.split('.').count() < 3 || is_of_native_collection(name) && native.contains(&short(name)) {
+pub(crate) fn redirected<'n>(
+    kind: Kind,
+    name: &'n str,
+    native: &[&str],
+) -> crate::diagnostic::Result<Cow<'n, str>> {
+    if name.split('.').count() < 3 || is_of_native_collection(name) && native.contains(&short(name))
+    {
         return Ok(name.into());
     }
-    let near: Vec<PathBuf> = plugins::bases().into_iter().map(|base| base.join("site.yml")).collect();
+    let near: Vec<PathBuf> =
+        plugins::bases().into_iter().map(|base| base.join("site.yml")).collect();
     match redirects::follow(&[kind.word()], name, &near) {
         Ok(route) => Ok(route.name.into()),
-        Err(why) => Err(Box::new(Diagnostic::new(ErrorKind::Template, format!("the {} {why}", kind.word())))),
+        Err(why) => Err(Box::new(Diagnostic::new(
+            ErrorKind::Template,
+            format!("the {} {why}", kind.word()),
+        ))),
     }
 }
 
@@ -80,18 +91,30 @@ pub(crate) fn current_name<'n>(kind: Kind, name: &'n str, native: &[&str]) -> Co
 /// Returns true if a filter or test is dispatched through [`call`], because it is not built in or a
 /// user's plugin overrides it.
 pub(crate) fn is_of_user(kind: Kind, name: &str, native: &[&str]) -> bool {
-    !native.contains(&short(&current_name(kind, name, native))) || !matches!(find(kind, name, native), Ok(None))
+    !native.contains(&short(&current_name(kind, name, native)))
+        || !matches!(find(kind, name, native), Ok(None))
 }
 
 /// Calls a user's filter or test.
 pub(crate) fn call(kind: Kind, name: &str, call: &Call) -> Result<JinjaValue, Error> {
-    let current = redirected(kind, name, native_names(kind)).map_err(|problem| from_diagnostic(*problem))?;
-    let Some(plugin) = plugins::find(kind, &current, false).map_err(|problem| from_diagnostic(*problem))? else {
-        let unknown = if kind == Kind::Filter { JinjaErrorKind::UnknownFilter } else { JinjaErrorKind::UnknownTest };
+    let current =
+        redirected(kind, name, native_names(kind)).map_err(|problem| from_diagnostic(*problem))?;
+    let Some(plugin) =
+        plugins::find(kind, &current, false).map_err(|problem| from_diagnostic(*problem))?
+    else {
+        let unknown = if kind == Kind::Filter {
+            JinjaErrorKind::UnknownFilter
+        } else {
+            JinjaErrorKind::UnknownTest
+        };
         return Err(Error::new(unknown, format!("{} {name} is unknown", kind.word())));
     };
     if call.is_undefined() {
-        return Err(call.value.get_attr("_").err().unwrap_or_else(|| Error::from(JinjaErrorKind::UndefinedError)));
+        return Err(call
+            .value
+            .get_attr("_")
+            .err()
+            .unwrap_or_else(|| Error::from(JinjaErrorKind::UndefinedError)));
     }
     let mut args = vec![argument(&call.value)?];
     args.extend(call.all()?);
@@ -99,18 +122,28 @@ pub(crate) fn call(kind: Kind, name: &str, call: &Call) -> Result<JinjaValue, Er
 }
 
 /// Runs a plugin with `args` and the call's keyword arguments.
-pub(crate) fn run(plugin: &Plugin, name: &str, args: &[Value], call: &Call) -> Result<Value, Error> {
+pub(crate) fn run(
+    plugin: &Plugin,
+    name: &str,
+    args: &[Value],
+    call: &Call,
+) -> Result<Value, Error> {
     // A plugin can read anything and return a different result each time.
     cache::do_not_store();
     if guess::is_guess() {
         return Err(refuse("its task has not begun"));
     }
-    let named = call.named.iter().map(|(name, value)| Ok((name.clone(), argument(value)?))).collect::<Result<Vec<_>, Error>>()?;
+    let named = call
+        .named
+        .iter()
+        .map(|(name, value)| Ok((name.clone(), argument(value)?)))
+        .collect::<Result<Vec<_>, Error>>()?;
     taint::known_only(&format!("the {} `{name}`", plugin.kind.word()))?;
     let frame = Frame::running();
     frame::in_time(frame.as_deref())?;
     let mut answers = |question| match &frame {
-        Some(frame) => answer(question, frame).map_err(|e| diagnose(&e, &Place::nowhere("a plugin"), None, frame).words().to_owned()),
+        Some(frame) => answer(question, frame)
+            .map_err(|e| diagnose(&e, &Place::nowhere("a plugin"), None, frame).words().to_owned()),
         None => Ok(None),
     };
     let done = plugin.call(args, &named, &mut answers);
@@ -123,25 +156,43 @@ pub(crate) fn run(plugin: &Plugin, name: &str, args: &[Value], call: &Call) -> R
 /// call, or rendering. Returns `None` if the variable does not exist.
 pub(crate) fn answer(question: Question, frame: &Arc<Frame>) -> Result<Option<Value>, Error> {
     match question {
-        Question::Variable(path) => variable_at(&path, frame)?.map(|found| argument(&found)).transpose(),
-        Question::Names(path) if path.is_empty() => Ok(Some(Value::list(frame.names().into_iter().map(Value::from)))),
+        Question::Variable(path) => {
+            variable_at(&path, frame)?.map(|found| argument(&found)).transpose()
+        }
+        Question::Names(path) if path.is_empty() => {
+            Ok(Some(Value::list(frame.names().into_iter().map(Value::from))))
+        }
         Question::Names(path) => match variable_at(&path, frame)? {
-            Some(found) => {
-                found.try_iter()?.map(|name| argument(&name)).collect::<Result<Vec<_>, _>>().map(|names| Some(Value::list(names)))
-            }
+            Some(found) => found
+                .try_iter()?
+                .map(|name| argument(&name))
+                .collect::<Result<Vec<_>, _>>()
+                .map(|names| Some(Value::list(names))),
             None => Ok(None),
         },
         Question::Folders(kind) => {
             let here = std::env::current_dir().unwrap_or_default();
-            Ok(Some(Value::list(frame.search_path(&kind).iter().map(|folder| Value::str(here.join(folder).to_string_lossy())))))
+            Ok(Some(Value::list(
+                frame
+                    .search_path(&kind)
+                    .iter()
+                    .map(|folder| Value::str(here.join(folder).to_string_lossy())),
+            )))
         }
-        Question::Call(kind, name, args, named) => call_through_template(kind, &name, args, named, frame).map(Some),
+        Question::Call(kind, name, args, named) => {
+            call_through_template(kind, &name, args, named, frame).map(Some)
+        }
         Question::Render(text, names, options) => {
-            let (place, frame) = (Place::nowhere("a plugin's text"), frame.with(names.into_iter().collect()));
-            let options: Vec<(&str, String)> = options.iter().map(|(name, value)| (name.as_str(), value.to_string())).collect();
+            let (place, frame) =
+                (Place::nowhere("a plugin's text"), frame.with(names.into_iter().collect()));
+            let options: Vec<(&str, String)> =
+                options.iter().map(|(name, value)| (name.as_str(), value.to_string())).collect();
             let rendered = match options.as_slice() {
-                [] => evaluate::evaluate(&text, &place, &frame).map_err(|problem| from_diagnostic(*problem)).and_then(|v| argument(&v)),
-                options => files::render_file(&text, options, &place, &frame).map_err(|problem| from_diagnostic(*problem)),
+                [] => evaluate::evaluate(&text, &place, &frame)
+                    .map_err(|problem| from_diagnostic(*problem))
+                    .and_then(|v| argument(&v)),
+                options => files::render_file(&text, options, &place, &frame)
+                    .map_err(|problem| from_diagnostic(*problem)),
             };
             rendered.map(Some)
         }
@@ -149,13 +200,15 @@ pub(crate) fn answer(question: Question, frame: &Arc<Frame>) -> Result<Option<Va
     }
 }
 
-/// Returns the value at a path of keys, the first of which is a variable's name; `None` if it is undefined.
+/// Returns the value at a path of keys, the first of which is a variable's name; `None` if it is
+/// undefined.
 fn variable_at(path: &[Value], frame: &Arc<Frame>) -> Result<Option<JinjaValue>, Error> {
     let Some((first, rest)) = path.split_first() else { return Ok(None) };
     let mut found = frame.lookup(&first.to_string());
     for name in rest {
         let Some(around) = found else { return Ok(None) };
-        found = Some(around.get_item(&to_jinja(name.clone()))?).filter(|inner| !inner.is_undefined());
+        found =
+            Some(around.get_item(&to_jinja(name.clone()))?).filter(|inner| !inner.is_undefined());
     }
     Ok(found)
 }
@@ -178,7 +231,11 @@ fn call_through_template(
     let operator = if kind == Kind::Filter { "|" } else { "is" };
     let text = format!("{{{{ _arg0 {operator} {name}({words}) }}}}");
     let values = args.into_iter().enumerate().map(|(i, value)| (format!("_arg{i}"), value));
-    let names: IndexMap<String, Value> = values.chain(named.into_iter().map(|(name, value)| (format!("_arg_{name}"), value))).collect();
+    let names: IndexMap<String, Value> = values
+        .chain(named.into_iter().map(|(name, value)| (format!("_arg_{name}"), value)))
+        .collect();
     let place = Place::nowhere("a plugin's call");
-    evaluate::evaluate(&text, &place, &frame.with(names)).map_err(|problem| from_diagnostic(*problem)).and_then(|value| argument(&value))
+    evaluate::evaluate(&text, &place, &frame.with(names))
+        .map_err(|problem| from_diagnostic(*problem))
+        .and_then(|value| argument(&value))
 }

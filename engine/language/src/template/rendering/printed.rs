@@ -17,10 +17,15 @@ struct Values {
 }
 
 impl Values {
-    /// Returns the value of the output: `None` if nothing was printed, the value if only one was, and otherwise the text.
+    /// Returns the value of the output: `None` if nothing was printed, the value if only one was,
+    /// and otherwise the text.
     fn into_value(self, output: JinjaValue) -> JinjaValue {
         let is_all = output.as_str().is_some_and(|text| text.len() == self.last_bytes);
-        if self.count <= 1 && is_all { self.last.unwrap_or_else(|| JinjaValue::from(())) } else { output }
+        if self.count <= 1 && is_all {
+            self.last.unwrap_or_else(|| JinjaValue::from(()))
+        } else {
+            output
+        }
     }
 }
 
@@ -40,7 +45,9 @@ thread_local! {
 }
 
 /// Renders a template. Returns the value of its only expression, or else its text.
-pub(super) fn value_of(render: impl FnOnce() -> Result<String, Error>) -> Result<JinjaValue, Error> {
+pub(super) fn value_of(
+    render: impl FnOnce() -> Result<String, Error>,
+) -> Result<JinjaValue, Error> {
     let outer = PRINTED.take();
     let output = render();
     let printed = PRINTED.replace(outer);
@@ -55,7 +62,11 @@ pub(crate) fn begin_capture() {
 
 /// Ends the output of a macro or block, and returns its value.
 pub(crate) fn end_capture(output: JinjaValue) -> JinjaValue {
-    PRINTED.with_borrow_mut(|p| std::mem::replace(&mut p.current, p.interrupted.pop().unwrap_or_default())).into_value(output)
+    PRINTED
+        .with_borrow_mut(|p| {
+            std::mem::replace(&mut p.current, p.interrupted.pop().unwrap_or_default())
+        })
+        .into_value(output)
 }
 
 /// Records the value of a single-expression template, so that it keeps its type, and returns an
@@ -69,9 +80,16 @@ pub(crate) fn alone(value: JinjaValue) -> JinjaValue {
 }
 
 /// Prints a value into the text of a template.
-pub(crate) fn print(out: &mut Output<'_>, _: &mut State<'_, '_>, value: &JinjaValue) -> std::result::Result<(), Error> {
+pub(crate) fn print(
+    out: &mut Output<'_>,
+    _: &mut State<'_, '_>,
+    value: &JinjaValue,
+) -> std::result::Result<(), Error> {
     if value.is_undefined() {
-        return Err(value.get_attr("_").err().unwrap_or_else(|| Error::from(ErrorKind::UndefinedError)));
+        return Err(value
+            .get_attr("_")
+            .err()
+            .unwrap_or_else(|| Error::from(ErrorKind::UndefinedError)));
     }
     // `None` is ignored, so a single other printed value still keeps its type.
     if value.is_none() {
@@ -79,7 +97,11 @@ pub(crate) fn print(out: &mut Output<'_>, _: &mut State<'_, '_>, value: &JinjaVa
     }
     let text = printed(value)?;
     limits::text(PRINTED.with_borrow_mut(|p| {
-        p.current = Values { count: p.current.count + 1, last: Some(value.clone()), last_bytes: text.len() };
+        p.current = Values {
+            count: p.current.count + 1,
+            last: Some(value.clone()),
+            last_bytes: text.len(),
+        };
         p.total_bytes += text.len();
         p.total_bytes
     }))?;

@@ -8,10 +8,14 @@ use crate::template::values::errors::unreadable;
 
 /// Returns the variables that a template reads, honouring a `#jinja2:` header.
 pub(crate) fn names(text: &str, place: &Place) -> Result<Names> {
-    let (syntax, body, skipped) = Syntax::of(text).map_err(|error| unreadable(&error, place, Some(0)))?;
+    let (syntax, body, skipped) =
+        Syntax::of(text).map_err(|error| unreadable(&error, place, Some(0)))?;
     let read = syntax.config().and_then(|config| free_variables::names(body, &config));
     let mut names = read.map_err(|error| unreadable(&error, place, Some(skipped)))?;
     names.read.iter_mut().for_each(|(_, line, _)| *line += u32::try_from(skipped).unwrap_or(0));
-    names.called.iter_mut().for_each(|(_, _, line, _)| *line += u32::try_from(skipped).unwrap_or(0));
+    names
+        .called
+        .iter_mut()
+        .for_each(|(_, _, line, _)| *line += u32::try_from(skipped).unwrap_or(0));
     Ok(names)
 }

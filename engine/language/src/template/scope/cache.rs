@@ -32,7 +32,9 @@ impl Hash for FileKey {
 
 impl PartialEq for FileKey {
     fn eq(&self, other: &FileKey) -> bool {
-        self.1 == other.1 && self.0.path() == other.0.path() && (self.0.is(&other.0) || self.0.text() == other.0.text())
+        self.1 == other.1
+            && self.0.path() == other.0.path()
+            && (self.0.is(&other.0) || self.0.text() == other.0.text())
     }
 }
 
@@ -115,13 +117,17 @@ thread_local! {
 /// Prevents caching of the current render, because it depends on more than variables: randomness,
 /// the time, files or programs.
 pub(crate) fn do_not_store() {
-    RECORDING.with_borrow_mut(|recording| recording.iter_mut().for_each(|recording| recording.is_uncacheable = true));
+    RECORDING.with_borrow_mut(|recording| {
+        recording.iter_mut().for_each(|recording| recording.is_uncacheable = true)
+    });
 }
 
 /// Looks up a name, and records its binding as a dependency of the render being cached. `host` is
 /// true if the scope comes from `hostvars`.
 pub(crate) fn lookup(scope: &Arc<dyn Scope>, host: bool, name: &str) -> Option<Binding> {
-    let reads = RECORDING.with_borrow(|recording| recording.as_ref().is_some_and(|recording| !recording.is_uncacheable));
+    let reads = RECORDING.with_borrow(|recording| {
+        recording.as_ref().is_some_and(|recording| !recording.is_uncacheable)
+    });
     // Read the version before the value, so that a concurrent change invalidates the entry.
     let age = if reads { scope.age(name) } else { None };
     let found = scope.lookup(name);
@@ -140,7 +146,9 @@ pub(crate) fn lookup(scope: &Arc<dyn Scope>, host: bool, name: &str) -> Option<B
         }
         if !host {
             match is_same_scope(&recording.scope, scope) {
-                true => _ = recording.reads.own.entry(name.to_owned()).or_insert_with(|| found.clone()),
+                true => {
+                    _ = recording.reads.own.entry(name.to_owned()).or_insert_with(|| found.clone())
+                }
                 false => recording.is_uncacheable = true,
             }
         }
@@ -155,26 +163,41 @@ fn is_same_scope(one: &Arc<dyn Scope>, other: &Arc<dyn Scope>) -> bool {
 impl<S: Hash + Eq, T: Known> RenderCache<S, T> {
     /// Returns the template's cached result if every variable that it read is the same in `scope`.
     /// Otherwise calls `render` and caches the result if possible.
-    pub(crate) fn of(&self, template: S, scope: &Arc<dyn Scope>, render: impl FnOnce() -> Result<T>) -> Result<T> {
+    pub(crate) fn of(
+        &self,
+        template: S,
+        scope: &Arc<dyn Scope>,
+        render: impl FnOnce() -> Result<T>,
+    ) -> Result<T> {
         // A nested template is recorded as part of the outer one.
         if RECORDING.with_borrow(Option::is_some) || !scope.may_cache() {
             return render();
         }
         // Never render while holding the lock: rendering can be slow and can re-enter this
         // function.
-        let known = read(&self.0).get(&template).map(|known| known.of(scope).ok_or_else(|| known.is_useless()));
+        let known = read(&self.0)
+            .get(&template)
+            .map(|known| known.of(scope).ok_or_else(|| known.is_useless()));
         match known {
             Some(Ok(result)) => return Ok(result),
             Some(Err(true)) => return render(),
             Some(Err(false)) | None => {}
         }
-        RECORDING.set(Some(Recording { scope: scope.clone(), reads: Dependencies::default(), is_uncacheable: false }));
+        RECORDING.set(Some(Recording {
+            scope: scope.clone(),
+            reads: Dependencies::default(),
+            is_uncacheable: false,
+        }));
         let end = EndRecording;
         let result = render();
         let recording = RECORDING.take();
         drop(end);
         if let (Ok(result), Some(Recording { reads, is_uncacheable, .. })) = (&result, recording) {
-            self.store_result(template, Some((reads, result.clone())).filter(|(_, result)| !is_uncacheable && result.is_known()));
+            self.store_result(
+                template,
+                Some((reads, result.clone()))
+                    .filter(|(_, result)| !is_uncacheable && result.is_known()),
+            );
         }
         result
     }
@@ -186,7 +209,9 @@ impl<S: Hash + Eq, T: Known> RenderCache<S, T> {
         if all.len() >= MAX_TEMPLATES {
             all.clear();
         }
-        let known = all.entry(template).or_insert_with(|| Results { results: VecDeque::new(), misses: AtomicUsize::new(0) });
+        let known = all
+            .entry(template)
+            .or_insert_with(|| Results { results: VecDeque::new(), misses: AtomicUsize::new(0) });
         match known.misses.load(Ordering::Relaxed) < MAX_CONSECUTIVE_MISSES {
             true => known.results.extend(result),
             // Caching is now disabled for this template, so release the hosts' values.
@@ -220,7 +245,11 @@ impl<T: Known> Results<T> {
 impl Dependencies {
     /// Returns true if the variables have the same bindings in another scope. `seen` caches earlier
     /// lookups in that scope.
-    fn hold_in<'a>(&'a self, scope: &Arc<dyn Scope>, seen: &mut Vec<(&'a str, Option<Binding>)>) -> bool {
+    fn hold_in<'a>(
+        &'a self,
+        scope: &Arc<dyn Scope>,
+        seen: &mut Vec<(&'a str, Option<Binding>)>,
+    ) -> bool {
         let same = |(name, meant): (&'a String, &Option<Binding>)| {
             let at = seen.iter().position(|(known, _)| known == name).unwrap_or_else(|| {
                 seen.push((name, scope.lookup(name)));
@@ -233,7 +262,8 @@ impl Dependencies {
                 _ => false,
             }
         };
-        self.own.iter().all(same) && self.others.iter().all(|(name, age)| scope.age(name) == Some(*age))
+        self.own.iter().all(same)
+            && self.others.iter().all(|(name, age)| scope.age(name) == Some(*age))
     }
 }
 

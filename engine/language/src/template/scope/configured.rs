@@ -15,7 +15,8 @@ pub struct Configured {
     pub managed: Option<String>,
 }
 
-static CONFIGURED: RwLock<Configured> = RwLock::new(Configured { broken_conditions: false, managed: None });
+static CONFIGURED: RwLock<Configured> =
+    RwLock::new(Configured { broken_conditions: false, managed: None });
 
 /// Sets the process-wide template settings.
 pub fn configure(settings: Configured) {
@@ -35,7 +36,8 @@ pub fn managed(name: &str, path: &Path) -> String {
     let about = path.metadata().ok();
     let owner = about.as_ref().map(MetadataExt::uid).unwrap_or_default();
     let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
-    let text = text.replace("{file}", name).replace("{host}", &host).replace("{uid}", &user_name(owner));
+    let text =
+        text.replace("{file}", name).replace("{host}", &host).replace("{uid}", &user_name(owner));
     if !text.contains('%') {
         return text;
     }

@@ -34,9 +34,14 @@ pub(crate) fn without_omitted(value: Value) -> Value {
         return value;
     }
     match value {
-        Value::List(l) => Value::list(l.iter().filter(|v| !is_omitted_data(v)).cloned().map(without_omitted)),
+        Value::List(l) => {
+            Value::list(l.iter().filter(|v| !is_omitted_data(v)).cloned().map(without_omitted))
+        }
         Value::Map(m) => {
-            let kept = m.iter().filter(|(_, v)| !is_omitted_data(v)).map(|(k, v)| (k.clone(), without_omitted(v.clone())));
+            let kept = m
+                .iter()
+                .filter(|(_, v)| !is_omitted_data(v))
+                .map(|(k, v)| (k.clone(), without_omitted(v.clone())));
             Value::Map(Arc::new(kept.collect()))
         }
         Value::Secret(v) => without_omitted(v.reveal().clone()).into_secret(),

@@ -6,7 +6,8 @@ use minijinja::machinery::ast::{Expr, Stmt};
 use std::collections::BTreeSet;
 
 /// Names other than functions that are available in every template, with or without context.
-const BUILTIN_NAMES: [&str; 9] = ["None", "caller", "kwargs", "lipsum", "loop", "omit", "self", "super", "varargs"];
+const BUILTIN_NAMES: [&str; 9] =
+    ["None", "caller", "kwargs", "lipsum", "loop", "omit", "self", "super", "varargs"];
 
 /// Returns the source ranges where a template reads variables that it does not set itself.
 pub(super) fn foreign_names(template: &Stmt<'_>) -> BTreeSet<(usize, usize)> {
@@ -65,7 +66,9 @@ impl Walk {
 
     /// Returns true if the name is built in or bound by the template at this point.
     fn is_known(&self, name: &str) -> bool {
-        BUILTIN_NAMES.contains(&name) || FUNCTIONS.contains(&name) || self.scopes.iter().any(|names| names.contains(name))
+        BUILTIN_NAMES.contains(&name)
+            || FUNCTIONS.contains(&name)
+            || self.scopes.iter().any(|names| names.contains(name))
     }
 }
 
@@ -81,13 +84,23 @@ impl Visit for Walk {
                 self.expr(&f.iter);
                 self.within(names_of(&f.target).into_iter().collect(), |walk| in_stmt(walk, stmt));
             }
-            Stmt::WithBlock(_) | Stmt::Block(_) | Stmt::SetBlock(_) => self.within(BTreeSet::new(), |walk| in_stmt(walk, stmt)),
-            Stmt::Macro(m) => {
-                let seen = self.own.iter().cloned().chain(m.args.iter().flat_map(names_of)).collect();
-                self.within(seen, |walk| in_stmt(walk, stmt));
-                self.scopes.iter_mut().rev().take(1).for_each(|names| _ = names.insert(m.name.to_owned()));
+            Stmt::WithBlock(_) | Stmt::Block(_) | Stmt::SetBlock(_) => {
+                self.within(BTreeSet::new(), |walk| in_stmt(walk, stmt))
             }
-            Stmt::CallBlock(c) => self.within(c.macro_decl.args.iter().flat_map(names_of).collect(), |walk| in_stmt(walk, stmt)),
+            Stmt::Macro(m) => {
+                let seen =
+                    self.own.iter().cloned().chain(m.args.iter().flat_map(names_of)).collect();
+                self.within(seen, |walk| in_stmt(walk, stmt));
+                self.scopes
+                    .iter_mut()
+                    .rev()
+                    .take(1)
+                    .for_each(|names| _ = names.insert(m.name.to_owned()));
+            }
+            Stmt::CallBlock(c) => self
+                .within(c.macro_decl.args.iter().flat_map(names_of).collect(), |walk| {
+                    in_stmt(walk, stmt)
+                }),
             other => in_stmt(self, other),
         }
         if let Stmt::SetBlock(s) = stmt {
@@ -97,7 +110,9 @@ impl Visit for Walk {
 
     fn target(&mut self, target: &Expr<'_>) {
         match (target, self.scopes.last_mut()) {
-            (Expr::Var(_) | Expr::Tuple(_) | Expr::List(_), Some(names)) => names.extend(names_of(target)),
+            (Expr::Var(_) | Expr::Tuple(_) | Expr::List(_), Some(names)) => {
+                names.extend(names_of(target))
+            }
             // `{% set namespace.x = … %}` reads the namespace.
             (other, _) => self.expr(other),
         }
@@ -123,7 +138,8 @@ mod tests {
         let text = "{% set a = a ~ b %}{{ a }}{% macro m(p, q=c) %}{{ p ~ q ~ late ~ d }}{{ n() }}{% endmacro %}{% macro n() %}{% endmacro %}\
                     {% set late = 1 %}{% for x in e if x.f %}{{ x ~ loop.index }}{% endfor %}{{ x | default(omit) }}{{ lookup('env', 'HOME') }}";
         let template = parse(text, "template", Default::default()).unwrap();
-        let found: Vec<_> = foreign_names(&template).into_iter().map(|(from, to)| &text[from..to]).collect();
+        let found: Vec<_> =
+            foreign_names(&template).into_iter().map(|(from, to)| &text[from..to]).collect();
         assert_eq!(found, ["a", "b", "c", "d", "e", "x"]);
     }
 }

@@ -53,16 +53,27 @@ impl Syntax {
         Syntax::default().with_header(text)
     }
 
-    /// Applies a template's `#jinja2:` header to this syntax, keeping what it does not set. Returns the syntax, the text after the header,
-    /// and the number of header lines.
-    pub(crate) fn with_header(mut self, text: &str) -> std::result::Result<(Syntax, &str, usize), Error> {
+    /// Applies a template's `#jinja2:` header to this syntax, keeping what it does not set. Returns
+    /// the syntax, the text after the header, and the number of header lines.
+    pub(crate) fn with_header(
+        mut self,
+        text: &str,
+    ) -> std::result::Result<(Syntax, &str, usize), Error> {
         let Some(header) = text.strip_prefix(HEADER) else { return Ok((self, text, 0)) };
         let (header, body) = header.split_once('\n').unwrap_or((header, ""));
         for option in header.split(',') {
-            let missing = || header_error(format!("Missing key-value separator `:` in the template's header: {}", option.trim()));
+            let missing = || {
+                header_error(format!(
+                    "Missing key-value separator `:` in the template's header: {}",
+                    option.trim()
+                ))
+            };
             let (name, value) = option.split_once(':').ok_or_else(missing)?;
             if !self.set(name.trim(), value.trim().trim_matches(['"', '\''])) {
-                return Err(header_error(format!("a template's header has no option `{}`", name.trim())));
+                return Err(header_error(format!(
+                    "a template's header has no option `{}`",
+                    name.trim()
+                )));
             }
         }
         Ok((self, body, 1))
@@ -90,7 +101,9 @@ impl Syntax {
             "comment_end_string" => self.comment.1 = value.to_owned().into(),
             "line_statement_prefix" => self.line_statement = value.to_owned().into(),
             "line_comment_prefix" => self.line_comment = value.to_owned().into(),
-            "newline_sequence" => self.newline = value.replace("\\r", "\r").replace("\\n", "\n").into(),
+            "newline_sequence" => {
+                self.newline = value.replace("\\r", "\r").replace("\\n", "\n").into()
+            }
             "keep_trailing_newline" => {}
             _ => return false,
         }

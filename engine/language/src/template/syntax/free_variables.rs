@@ -54,7 +54,13 @@ pub(crate) fn names(source: &str, syntax: &SyntaxConfig) -> Result<Names, Error>
     walk.stmt(&template);
     let Walk { mut names, bound, surely, .. } = walk;
     names.read.retain(|(name, ..)| !bound.contains(name));
-    names.conditional = names.read.iter().map(|(name, ..)| name).filter(|name| !surely.contains(*name)).cloned().collect();
+    names.conditional = names
+        .read
+        .iter()
+        .map(|(name, ..)| name)
+        .filter(|name| !surely.contains(*name))
+        .cloned()
+        .collect();
     Ok(names)
 }
 
@@ -77,7 +83,13 @@ impl Visit for Walk {
         }
         if let Stmt::IfCond(condition) = stmt {
             self.expr(&condition.expr);
-            return self.in_branch(|walk| condition.true_body.iter().chain(&condition.false_body).for_each(|inner| walk.stmt(inner)));
+            return self.in_branch(|walk| {
+                condition
+                    .true_body
+                    .iter()
+                    .chain(&condition.false_body)
+                    .for_each(|inner| walk.stmt(inner))
+            });
         }
         in_stmt(self, stmt);
     }
@@ -98,26 +110,36 @@ impl Visit for Walk {
             Expr::Test(t) => Some((Kind::Test, t.name, t.span())),
             _ => None,
         };
-        self.names
-            .called
-            .extend(called.map(|(kind, name, span)| (kind, name.to_owned(), u32::from(span.start_line), u32::from(span.start_col) + 1)));
+        self.names.called.extend(called.map(|(kind, name, span)| {
+            (kind, name.to_owned(), u32::from(span.start_line), u32::from(span.start_col) + 1)
+        }));
         let asked = match e {
             Expr::Var(v) => {
                 let span = v.span();
-                self.names.read.push((v.id.to_owned(), u32::from(span.start_line), u32::from(span.start_col) + 1));
+                self.names.read.push((
+                    v.id.to_owned(),
+                    u32::from(span.start_line),
+                    u32::from(span.start_col) + 1,
+                ));
                 if self.conditions == 0 {
                     self.surely.insert(v.id.to_owned());
                 }
                 None
             }
-            Expr::Filter(f) if matches!(short(f.name), "default" | "d" | "mandatory") => f.expr.as_ref(),
+            Expr::Filter(f) if matches!(short(f.name), "default" | "d" | "mandatory") => {
+                f.expr.as_ref()
+            }
             Expr::Test(t) if matches!(short(t.name), "defined" | "undefined") => Some(&t.expr),
             _ => None,
         };
         self.names.optional.extend(asked.and_then(root).map(str::to_owned));
         if let Expr::IfExpr(choice) = e {
             self.expr(&choice.test_expr);
-            return self.in_branch(|walk| std::iter::once(&choice.true_expr).chain(&choice.false_expr).for_each(|inner| walk.expr(inner)));
+            return self.in_branch(|walk| {
+                std::iter::once(&choice.true_expr)
+                    .chain(&choice.false_expr)
+                    .for_each(|inner| walk.expr(inner))
+            });
         }
         in_expr(self, e);
     }
@@ -129,19 +151,23 @@ mod tests {
 
     fn read(source: &str) -> (Vec<String>, Vec<String>) {
         let names = names(source, &SyntaxConfig::default()).unwrap();
-        (names.read.into_iter().map(|(name, ..)| name).collect(), names.optional.into_iter().collect())
+        (
+            names.read.into_iter().map(|(name, ..)| name).collect(),
+            names.optional.into_iter().collect(),
+        )
     }
 
     #[test]
     fn what_a_template_sets_itself_is_not_read() {
-        let text =
-            "{% set a = b %}{% for x, y in c if d %}{{ x.z }}{{ a }}{{ loop.index }}{% endfor %}{% macro m(p, q=r) %}{{ p }}{% endmacro %}";
+        let text = "{% set a = b %}{% for x, y in c if d %}{{ x.z }}{{ a }}{{ loop.index }}{% endfor %}{% macro m(p, q=r) %}{{ p }}{% endmacro %}";
         assert_eq!(read(text).0, ["b", "c", "d", "loop", "r"]);
     }
 
     #[test]
     fn what_it_asks_for_first_may_be_undefined() {
-        let (read, optional) = read("{{ a.b['c'] | default(d) }}{% if e is defined and f is not undefined %}{{ e ~ g }}{% endif %}");
+        let (read, optional) = read(
+            "{{ a.b['c'] | default(d) }}{% if e is defined and f is not undefined %}{{ e ~ g }}{% endif %}",
+        );
         assert_eq!(read, ["a", "d", "e", "f", "e", "g"]);
         assert_eq!(optional, ["a", "e", "f"]);
     }
@@ -155,13 +181,24 @@ mod tests {
 
     #[test]
     fn tells_what_is_called() {
-        let names = names("{{ a | x.y.z(b | upper) }}\n{% if c is odd %}{% endif %}", &SyntaxConfig::default()).unwrap();
-        let called: Vec<_> = names.called.iter().map(|(kind, name, line, _)| format!("{} {name} {line}", kind.word())).collect();
+        let names = names(
+            "{{ a | x.y.z(b | upper) }}\n{% if c is odd %}{% endif %}",
+            &SyntaxConfig::default(),
+        )
+        .unwrap();
+        let called: Vec<_> = names
+            .called
+            .iter()
+            .map(|(kind, name, line, _)| format!("{} {name} {line}", kind.word()))
+            .collect();
         assert_eq!(called, ["filter x.y.z 1", "filter upper 1", "test odd 2"]);
     }
 
     #[test]
     fn places_count_from_one() {
-        assert_eq!(names("a\n {{ b }}", &SyntaxConfig::default()).unwrap().read, [("b".to_owned(), 2, 5)]);
+        assert_eq!(
+            names("a\n {{ b }}", &SyntaxConfig::default()).unwrap().read,
+            [("b".to_owned(), 2, 5)]
+        );
     }
 }

@@ -1,12 +1,15 @@
 //! String literals in playbook expressions. Ansible treats their backslashes literally, so that
 //! `'\1'` reaches a filter unchanged.
 
-/// Escapes the backslashes in string literals inside `{{ … }}`, so that they reach filters unchanged; blocks and comments stay as they are.
+/// Escapes the backslashes in string literals inside `{{ … }}`, so that they reach filters
+/// unchanged; blocks and comments stay as they are.
 pub(crate) fn literal(template: &str) -> String {
     let mut out = String::with_capacity(template.len() + 8);
     let mut rest = template;
     let mut raw = false;
-    while let Some(at) = rest.find("{{").into_iter().chain(rest.find("{%")).chain(rest.find("{#")).min() {
+    while let Some(at) =
+        rest.find("{{").into_iter().chain(rest.find("{%")).chain(rest.find("{#")).min()
+    {
         out.push_str(&rest[..at]);
         let (inside, end) = (&rest[at..], &rest[at..at + 2]);
         let length = match end {
@@ -33,7 +36,8 @@ pub(crate) fn literal(template: &str) -> String {
     out
 }
 
-/// Returns the byte length of the tag that starts the text, including its closing delimiter `end`, which is ignored inside string literals.
+/// Returns the byte length of the tag that starts the text, including its closing delimiter `end`,
+/// which is ignored inside string literals.
 pub(crate) fn length(text: &str, end: &str) -> usize {
     let mut quote = None;
     let mut chars = text.char_indices().skip(2);
@@ -82,8 +86,14 @@ mod tests {
         for (template, wanted) in [
             (r"a\n {{ 'x\n' ~ '\\' }} b\t", r"a\n {{ 'x\\n' ~ '\\\\' }} b\t"),
             (r#"{{ "it\"s" }}"#, r#"{{ "it\\\"s" }}"#),
-            (r"{% set x = 'a\n' %}{# '\n' #}{{ '}}\d' }}", r"{% set x = 'a\n' %}{# '\n' #}{{ '}}\\d' }}"),
-            (r"{% raw %}{{ '\n' }}{% endraw %}{{ '\n' }}", r"{% raw %}{{ '\n' }}{% endraw %}{{ '\\n' }}"),
+            (
+                r"{% set x = 'a\n' %}{# '\n' #}{{ '}}\d' }}",
+                r"{% set x = 'a\n' %}{# '\n' #}{{ '}}\\d' }}",
+            ),
+            (
+                r"{% raw %}{{ '\n' }}{% endraw %}{{ '\n' }}",
+                r"{% raw %}{{ '\n' }}{% endraw %}{{ '\\n' }}",
+            ),
             (r"{{ unclosed '\n", r"{{ unclosed '\\n"),
         ] {
             assert_eq!(super::literal(template), wanted);

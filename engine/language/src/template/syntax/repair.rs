@@ -1,4 +1,5 @@
-//! Repairs syntax that Jinja accepts and MiniJinja does not: `{% do x if c %}`, tuples without parentheses, and `{% if x: %}`.
+//! Repairs syntax that Jinja accepts and MiniJinja does not: `{% do x if c %}`, tuples without
+//! parentheses, and `{% if x: %}`.
 
 use minijinja::machinery::{Token, tokenize};
 use minijinja::syntax::SyntaxConfig;
@@ -19,15 +20,23 @@ pub(crate) fn repaired(source: &str, syntax: &SyntaxConfig) -> Option<String> {
     let mut edits: Vec<(usize, usize, &str)> = Vec::new();
     for (i, pair) in tokens.windows(2).enumerate() {
         if matches!(pair[0].0, Token::VariableStart) {
-            let length = tokens[i + 1..].iter().take_while(|(token, ..)| !matches!(token, Token::VariableEnd)).count();
+            let length = tokens[i + 1..]
+                .iter()
+                .take_while(|(token, ..)| !matches!(token, Token::VariableEnd))
+                .count();
             edits.extend(parenthesize_tuple(&tokens[i + 1..][..length]));
         }
         if !matches!(pair[0].0, Token::BlockStart) {
             continue;
         }
-        let length = tokens[i + 1..].iter().take_while(|(token, ..)| !matches!(token, Token::BlockEnd | Token::BlockStart)).count();
+        let length = tokens[i + 1..]
+            .iter()
+            .take_while(|(token, ..)| !matches!(token, Token::BlockEnd | Token::BlockStart))
+            .count();
         let (statement, colon) = match &tokens[i + 1..][..length] {
-            [statement @ .., (Token::Colon, start, end)] if has_body(statement) => (statement, Some((*start, *end, " "))),
+            [statement @ .., (Token::Colon, start, end)] if has_body(statement) => {
+                (statement, Some((*start, *end, " ")))
+            }
             statement => (statement, None),
         };
         match pair[1].0 {
@@ -54,13 +63,25 @@ pub(crate) fn repaired(source: &str, syntax: &SyntaxConfig) -> Option<String> {
 fn has_body(statement: &[(Token<'_>, usize, usize)]) -> bool {
     match statement {
         [(Token::Ident("set"), ..), _, (Token::Assign, ..), ..] => false,
-        [(Token::Ident("if" | "elif" | "else" | "for" | "macro" | "call" | "filter" | "block" | "set" | "autoescape"), ..), ..] => true,
+        [
+            (
+                Token::Ident(
+                    "if" | "elif" | "else" | "for" | "macro" | "call" | "filter" | "block" | "set"
+                    | "autoescape",
+                ),
+                ..,
+            ),
+            ..,
+        ] => true,
         _ => false,
     }
 }
 
 /// Returns the position of the first token outside all brackets that `is_wanted` accepts.
-fn find_outside_brackets(tokens: &[(Token<'_>, usize, usize)], is_wanted: fn(&Token<'_>) -> bool) -> Option<usize> {
+fn find_outside_brackets(
+    tokens: &[(Token<'_>, usize, usize)],
+    is_wanted: fn(&Token<'_>) -> bool,
+) -> Option<usize> {
     let mut depth = 0;
     tokens.iter().position(|(token, ..)| {
         match token {
@@ -74,14 +95,21 @@ fn find_outside_brackets(tokens: &[(Token<'_>, usize, usize)], is_wanted: fn(&To
 
 /// Returns the expression that a `for` statement iterates over.
 fn iterable<'t, 's>(statement: &'t [(Token<'s>, usize, usize)]) -> &'t [(Token<'s>, usize, usize)] {
-    let rest = find_outside_brackets(statement, |token| matches!(token, Token::Ident("in"))).map_or(&[][..], |at| &statement[at + 1..]);
-    &rest[..find_outside_brackets(rest, |token| matches!(token, Token::Ident("if" | "recursive"))).unwrap_or(rest.len())]
+    let rest = find_outside_brackets(statement, |token| matches!(token, Token::Ident("in")))
+        .map_or(&[][..], |at| &statement[at + 1..]);
+    &rest[..find_outside_brackets(rest, |token| matches!(token, Token::Ident("if" | "recursive")))
+        .unwrap_or(rest.len())]
 }
 
 /// Returns the edits that put parentheses around an expression, if it is a tuple without them.
-fn parenthesize_tuple(expression: &[(Token<'_>, usize, usize)]) -> Vec<(usize, usize, &'static str)> {
+fn parenthesize_tuple(
+    expression: &[(Token<'_>, usize, usize)],
+) -> Vec<(usize, usize, &'static str)> {
     match expression {
-        [(_, start, _), .., (_, _, end)] if find_outside_brackets(expression, |token| matches!(token, Token::Comma)).is_some() => {
+        [(_, start, _), .., (_, _, end)]
+            if find_outside_brackets(expression, |token| matches!(token, Token::Comma))
+                .is_some() =>
+        {
             vec![(*start, *start, " ("), (*end, *end, ")")]
         }
         _ => Vec::new(),
@@ -104,7 +132,9 @@ pub(crate) fn is_too_deep(source: &str, syntax: &SyntaxConfig) -> bool {
                 depth += 1;
                 around.push(depth);
             }
-            Token::ParenClose | Token::BracketClose | Token::BraceClose => depth = around.pop().unwrap_or_default(),
+            Token::ParenClose | Token::BracketClose | Token::BraceClose => {
+                depth = around.pop().unwrap_or_default()
+            }
             Token::Comma => depth = around.last().copied().unwrap_or_default(),
             Token::Ident("and" | "or" | "not" | "in" | "is" | "if" | "else") => depth += 1,
             Token::Ident(_)
@@ -136,6 +166,9 @@ mod tests {
         assert!(deep(&format!("{{{{ {} }}}}", "not ".repeat(1001) + "a")));
         let item = "{'name': a.b + '.service', 'on': (c | bool), 'groups': ['x', 'y']}";
         assert!(!deep(&format!("{{{{ [{}] }}}}", format!("{item}, ").repeat(500))));
-        assert!(!deep(&format!("{{{{ {} [] }}}}", format!("([{item}] if d else []) + ").repeat(300))));
+        assert!(!deep(&format!(
+            "{{{{ {} [] }}}}",
+            format!("([{item}] if d else []) + ").repeat(300)
+        )));
     }
 }

@@ -57,7 +57,8 @@ struct Rewriter<'s> {
     tokens: Vec<(Token<'s>, usize, usize)>,
     edits: Vec<Edit>,
     mutations: loops::Mutations,
-    /// The variable that replaces `loop` here, if the innermost loop evaluates its condition item by item.
+    /// The variable that replaces `loop` here, if the innermost loop evaluates its condition item
+    /// by item.
     loop_variable: Option<String>,
     /// Blocks to add.
     blocks: Vec<Block>,
@@ -138,7 +139,9 @@ pub(crate) fn parsable<'s>(source: &'s str, syntax: &SyntaxConfig) -> Result<Cow
     let Err(error) = parse(&source, "template", syntax.clone()) else { return Ok(source) };
     let without_plus = operators::without_unary_plus(&source, syntax);
     match repair::repaired(without_plus.as_deref().unwrap_or(&source), syntax).or(without_plus) {
-        Some(repaired) if parse(&repaired, "template", syntax.clone()).is_ok() => Ok(Cow::Owned(repaired)),
+        Some(repaired) if parse(&repaired, "template", syntax.clone()).is_ok() => {
+            Ok(Cow::Owned(repaired))
+        }
         _ => Err(error),
     }
 }
@@ -201,21 +204,34 @@ impl Rewriter<'_> {
     }
 
     fn replace(&mut self, range: Range<usize>, text: impl Into<String>) {
-        self.edits.push(Edit { start: range.start, end: range.end, rank: 2, order: 0, text: text.into() });
+        self.edits.push(Edit {
+            start: range.start,
+            end: range.end,
+            rank: 2,
+            order: 0,
+            text: text.into(),
+        });
     }
 
     /// Returns the indices of the first and last token of the tag that contains an offset.
     fn tag(&self, at: usize) -> Option<(usize, usize)> {
         let before = &self.tokens[..self.tokens.partition_point(|(_, start, _)| *start <= at)];
         let first = before.iter().rposition(|(token, ..)| matches!(token, Token::BlockStart))?;
-        let last = self.tokens[first..].iter().position(|(token, ..)| matches!(token, Token::BlockEnd))? + first;
+        let last =
+            self.tokens[first..].iter().position(|(token, ..)| matches!(token, Token::BlockEnd))?
+                + first;
         Some((first, last))
     }
 
-    /// Returns the text that ends a statement and starts the next, in the delimiters of the tag with these first and last tokens.
+    /// Returns the text that ends a statement and starts the next, in the delimiters of the tag
+    /// with these first and last tokens.
     fn tag_boundary(&self, first: usize, last: usize) -> String {
         let text = |index: usize| &self.source[self.tokens[index].1..self.tokens[index].2];
-        format!(" {}{} ", text(last).trim_start_matches(['-', '+']), text(first).trim_end_matches(['-', '+']))
+        format!(
+            " {}{} ",
+            text(last).trim_start_matches(['-', '+']),
+            text(first).trim_end_matches(['-', '+'])
+        )
     }
 
     /// Wraps the source range in a call of `function`.
@@ -223,7 +239,8 @@ impl Rewriter<'_> {
         self.wrap_after(&format!("{function}("), start, end);
     }
 
-    /// Moves `start` back to include the opening parentheses of those that close within `start..end`, and returns it.
+    /// Moves `start` back to include the opening parentheses of those that close within
+    /// `start..end`, and returns it.
     fn balanced(&self, start: usize, end: usize) -> usize {
         let mut depth = 0i32;
         let mut missing = 0i32;
@@ -236,8 +253,11 @@ impl Rewriter<'_> {
             }
             missing = missing.max(-depth);
         }
-        let opened =
-            self.tokens[..first].iter().rev().take(usize::try_from(missing).unwrap_or(0)).filter(|(t, ..)| matches!(t, Token::ParenOpen));
+        let opened = self.tokens[..first]
+            .iter()
+            .rev()
+            .take(usize::try_from(missing).unwrap_or(0))
+            .filter(|(t, ..)| matches!(t, Token::ParenOpen));
         opened.map(|(_, s, _)| *s).min().unwrap_or(start)
     }
 
@@ -251,37 +271,57 @@ impl Rewriter<'_> {
     /// Wraps everything between the first `{{` and the last `}}` in a call of `ALONE`, so that the
     /// value keeps its type.
     fn keep(&mut self) {
-        let from = self.tokens.iter().find(|(t, ..)| matches!(t, Token::VariableStart)).map(|(_, _, end)| *end);
-        let to = self.tokens.iter().rfind(|(t, ..)| matches!(t, Token::VariableEnd)).map(|(_, start, _)| *start);
+        let from = self
+            .tokens
+            .iter()
+            .find(|(t, ..)| matches!(t, Token::VariableStart))
+            .map(|(_, _, end)| *end);
+        let to = self
+            .tokens
+            .iter()
+            .rfind(|(t, ..)| matches!(t, Token::VariableEnd))
+            .map(|(_, start, _)| *start);
         if let (Some(from), Some(to)) = (from, to) {
             self.insert(from, 0, i64::MAX, format!("{ALONE}("));
             self.insert(to, 1, i64::MIN, ")");
         }
     }
 
-    /// Rewrites each variable that the template does not set itself as an attribute of `FOREIGN`, so that it is undefined in an import
-    /// without context.
+    /// Rewrites each variable that the template does not set itself as an attribute of `FOREIGN`,
+    /// so that it is undefined in an import without context.
     fn hide_foreign_names(&mut self, template: &Stmt<'_>, source: &str) {
         for (start, end) in apart::foreign_names(template) {
-            self.edits.push(Edit { start, end, rank: 2, order: 0, text: format!("{FOREIGN}.{}", &source[start..end]) });
+            self.edits.push(Edit {
+                start,
+                end,
+                rank: 2,
+                order: 0,
+                text: format!("{FOREIGN}.{}", &source[start..end]),
+            });
         }
     }
 
     /// Returns true if the tag around an expression ends with this word and `context`.
     fn has_context(&self, name: &Expr<'_>, word: &str) -> bool {
         let after = self.tokens.iter().skip_while(|(_, start, _)| *start < end(name));
-        let rest: Vec<_> = after.map(|(token, ..)| token).take_while(|token| !matches!(token, Token::BlockEnd)).collect();
-        rest.windows(2).any(|pair| matches!(pair, [Token::Ident(a), Token::Ident("context")] if *a == word))
+        let rest: Vec<_> = after
+            .map(|(token, ..)| token)
+            .take_while(|token| !matches!(token, Token::BlockEnd))
+            .collect();
+        rest.windows(2)
+            .any(|pair| matches!(pair, [Token::Ident(a), Token::Ident("context")] if *a == word))
     }
 
-    /// Wraps the file name of an import or include in `IMPORTED`, unless it gets this template's context (`sees`).
+    /// Wraps the file name of an import or include in `IMPORTED`, unless it gets this template's
+    /// context (`sees`).
     fn mark_import(&mut self, name: &Expr<'_>, sees: bool) {
         if !sees {
             self.wrap(IMPORTED, start(name), end(name));
         }
     }
 
-    /// Replaces a fully qualified filter or test name at offset `at` by its last part, after following redirects.
+    /// Replaces a fully qualified filter or test name at offset `at` by its last part, after
+    /// following redirects.
     fn short_name(&mut self, kind: Kind, name: &str, at: usize) {
         if name.contains('.') {
             let text = short(&self.plugins.current_name(kind, name)).to_owned();
@@ -289,23 +329,33 @@ impl Rewriter<'_> {
         }
     }
 
-    /// Rewrites the call of a user's filter or test at offset `at` as a call of [`BY_NAME`], whose first argument is the name.
+    /// Rewrites the call of a user's filter or test at offset `at` as a call of [`BY_NAME`], whose
+    /// first argument is the name.
     fn plugin(&mut self, name: &str, at: usize, args: &[ast::CallArg<'_>]) {
         let end = at + name.len();
-        let parenthesis = self.tokens.iter().find(|(_, start, _)| *start >= end).filter(|(t, ..)| matches!(t, Token::ParenOpen));
+        let parenthesis = self
+            .tokens
+            .iter()
+            .find(|(_, start, _)| *start >= end)
+            .filter(|(t, ..)| matches!(t, Token::ParenOpen));
         let comma = if args.is_empty() { "" } else { ", " };
         let text = format!("{}('{name}'{comma}", BY_NAME);
         match (parenthesis, args.last()) {
-            (Some((_, _, after)), _) => self.edits.push(Edit { start: at, end: *after, rank: 2, order: 0, text }),
+            (Some((_, _, after)), _) => {
+                self.edits.push(Edit { start: at, end: *after, rank: 2, order: 0, text })
+            }
             (None, Some(ast::CallArg::Pos(arg))) => {
                 self.edits.push(Edit { start: at, end, rank: 2, order: 0, text });
                 self.insert(self::end(arg), 0, i64::MAX, ")");
             }
-            (None, _) => self.edits.push(Edit { start: at, end, rank: 2, order: 0, text: text + ")" }),
+            (None, _) => {
+                self.edits.push(Edit { start: at, end, rank: 2, order: 0, text: text + ")" })
+            }
         }
     }
 
-    /// Rewrites a filter call: dispatches a user's plugin, shortens a qualified name, and prepares the input of `default` and `unvault`.
+    /// Rewrites a filter call: dispatches a user's plugin, shortens a qualified name, and prepares
+    /// the input of `default` and `unvault`.
     fn filter(&mut self, f: &ast::Filter<'_>, at: usize) {
         if self.plugins.is_of_user(Kind::Filter, f.name) {
             return self.plugin(f.name, at, &f.args);
@@ -321,8 +371,8 @@ impl Rewriter<'_> {
         }
     }
 
-    /// Rewrites a test call: dispatches a user's plugin, shortens a qualified name, and prepares the input of `defined`, `undefined` and
-    /// `vault_encrypted`.
+    /// Rewrites a test call: dispatches a user's plugin, shortens a qualified name, and prepares
+    /// the input of `defined`, `undefined` and `vault_encrypted`.
     fn test(&mut self, t: &ast::Test<'_>, at: usize) {
         if self.plugins.is_of_user(Kind::Test, t.name) {
             return self.plugin(t.name, at, &t.args);
@@ -333,17 +383,28 @@ impl Rewriter<'_> {
         }
         if matches!(t.name, "defined" | "undefined") {
             let (from, to) = (start(&t.expr), end(&t.expr));
-            self.insert(from, 1, -(to as i64) - 1, format!("{END_DEFINED_TEST}({BEGIN_DEFINED_TEST}(), "));
+            self.insert(
+                from,
+                1,
+                -(to as i64) - 1,
+                format!("{END_DEFINED_TEST}({BEGIN_DEFINED_TEST}(), "),
+            );
             self.insert(to, 0, -(from as i64) + 1, ")");
             self.chain(&t.expr);
         }
     }
 
-    /// Wraps a variable access so that a vaulted value gives its ciphertext instead of being decrypted.
+    /// Wraps a variable access so that a vaulted value gives its ciphertext instead of being
+    /// decrypted.
     fn sealed(&mut self, e: &Expr<'_>) {
         if matches!(e, Expr::Var(_) | Expr::GetAttr(_) | Expr::GetItem(_)) {
             let (from, to) = (start(e), end(e));
-            self.insert(from, 1, -(to as i64) - 1, format!("{END_ENCRYPTED}({BEGIN_ENCRYPTED}(), "));
+            self.insert(
+                from,
+                1,
+                -(to as i64) - 1,
+                format!("{END_ENCRYPTED}({BEGIN_ENCRYPTED}(), "),
+            );
             self.insert(to, 0, -(from as i64) + 1, ")");
         }
     }
@@ -388,8 +449,12 @@ impl Visit for Rewriter<'_> {
         match stmt {
             Stmt::ForLoop(f) => return self.for_loop(f),
             Stmt::Macro(m) => self.wrap_macro(m),
-            Stmt::SetBlock(s) => self.capture_block(s.span().start_offset as usize, s.filter.as_ref()),
-            Stmt::FilterBlock(f) => self.capture_block(f.span().start_offset as usize, Some(&f.filter)),
+            Stmt::SetBlock(s) => {
+                self.capture_block(s.span().start_offset as usize, s.filter.as_ref())
+            }
+            Stmt::FilterBlock(f) => {
+                self.capture_block(f.span().start_offset as usize, Some(&f.filter))
+            }
             Stmt::Import(i) => self.mark_import(&i.expr, self.has_context(&i.expr, "with")),
             Stmt::FromImport(i) => self.mark_import(&i.expr, self.has_context(&i.expr, "with")),
             Stmt::Include(i) => self.mark_import(&i.name, !self.has_context(&i.name, "without")),
@@ -408,16 +473,28 @@ impl Visit for Rewriter<'_> {
             Expr::GetAttr(_) => self.filtered_loop_attribute(e),
             Expr::BinOp(b) => self.binary_operator(b, start(e), end(e)),
             Expr::Compare(c) => self.comparison_chain(c, start(e), end(e)),
-            Expr::UnaryOp(u) if matches!(u.op, ast::UnaryOpKind::Neg) && !matches!(&u.expr, Expr::Const(c) if c.value.is_number()) => {
+            Expr::UnaryOp(u)
+                if matches!(u.op, ast::UnaryOpKind::Neg)
+                    && !matches!(&u.expr, Expr::Const(c) if c.value.is_number()) =>
+            {
                 self.negation(e);
             }
             // The `else` precedes the parentheses that close around the whole expression.
             Expr::IfExpr(i) if i.false_expr.is_none() => {
-                self.insert(end(e), 0, -(self.balanced(start(e), end(e)) as i64) - 1, format!(" else {MISSING_ELSE}"));
+                self.insert(
+                    end(e),
+                    0,
+                    -(self.balanced(start(e), end(e)) as i64) - 1,
+                    format!(" else {MISSING_ELSE}"),
+                );
             }
             Expr::Filter(f) => self.filter(f, f.span().start_offset as usize),
             Expr::Test(t) => self.test(t, t.span().start_offset as usize),
-            Expr::Const(c) if self.in_lookup && self.lookup_name != Some(start(e)) && c.value.as_str().is_some_and(syntax::is_template) => {
+            Expr::Const(c)
+                if self.in_lookup
+                    && self.lookup_name != Some(start(e))
+                    && c.value.as_str().is_some_and(syntax::is_template) =>
+            {
                 self.wrap(RENDERED, start(e), end(e));
             }
             _ => {}
@@ -426,7 +503,9 @@ impl Visit for Rewriter<'_> {
         if let Expr::Call(call) = e
             && matches!(&call.expr, Expr::Var(v) if matches!(v.id, "lookup" | "query" | "q"))
         {
-            let name = call.args.first().and_then(|arg| if let CallArg::Pos(name) = arg { Some(start(name)) } else { None });
+            let name = call.args.first().and_then(|arg| {
+                if let CallArg::Pos(name) = arg { Some(start(name)) } else { None }
+            });
             (self.in_lookup, self.lookup_name) = (true, name);
         }
         in_expr(self, e);

@@ -12,7 +12,9 @@ pub(crate) fn as_jinja_reads(template: &str) -> Cow<'_, str> {
     }
     let (mut out, mut rest) = (String::with_capacity(template.len() + 8), template);
     let mut raw = false;
-    while let Some(at) = rest.find("{{").into_iter().chain(rest.find("{%")).chain(rest.find("{#")).min() {
+    while let Some(at) =
+        rest.find("{{").into_iter().chain(rest.find("{%")).chain(rest.find("{#")).min()
+    {
         let (before, inside) = rest.split_at(at);
         let length = match &inside[..2] {
             _ if raw && word(inside) != Some("endraw") => 2,
@@ -26,7 +28,9 @@ pub(crate) fn as_jinja_reads(template: &str) -> Cow<'_, str> {
             // Inside a raw block, another `raw` tag is plain text.
             Some("raw") if !raw => {
                 raw = true;
-                let bare = piece.strip_suffix("%}").filter(|bare| !bare.ends_with('-') && after.starts_with(['\n', '\r']));
+                let bare = piece
+                    .strip_suffix("%}")
+                    .filter(|bare| !bare.ends_with('-') && after.starts_with(['\n', '\r']));
                 out.push_str(bare.unwrap_or(piece));
                 out.push_str(if bare.is_some() { "+%}" } else { "" });
             }
@@ -87,7 +91,10 @@ mod tests {
     #[test]
     fn blanks_of_all_scripts_are_blanks() {
         for (template, wanted) in [
-            ("a\u{a0}{{\u{a0}x\u{2003}~ '\u{a0}\\'\u{a0}' }}", "a\u{a0}{{ x ~ '\u{a0}\\'\u{a0}' }}"),
+            (
+                "a\u{a0}{{\u{a0}x\u{2003}~ '\u{a0}\\'\u{a0}' }}",
+                "a\u{a0}{{ x ~ '\u{a0}\\'\u{a0}' }}",
+            ),
             ("{%\u{a0}if x\u{a0}%}{#\u{a0}#}", "{% if x %}{#\u{a0}#}"),
             ("{% raw %}{{\u{a0}{% endraw %}", "{% raw %}{{\u{a0}{% endraw %}"),
         ] {
@@ -100,11 +107,20 @@ mod tests {
         for (template, wanted) in [
             ("{% raw %}\na{% endraw %}\n", "{% raw +%}\na{% endraw %}\n"),
             ("{%- raw%}\r\na{% endraw %}", "{%- raw+%}\r\na{% endraw %}"),
-            ("{% raw -%}\na{% endraw %}{% raw %}b\n{% endraw %}", "{% raw -%}\na{% endraw %}{% raw %}b\n{% endraw %}"),
+            (
+                "{% raw -%}\na{% endraw %}{% raw %}b\n{% endraw %}",
+                "{% raw -%}\na{% endraw %}{% raw %}b\n{% endraw %}",
+            ),
             ("{% raw %}{% raw %}\n{% if %{% endraw %}", "{% raw %}{% raw %}\n{% if %{% endraw %}"),
             ("{# {% raw %}\n #}{{ '{% raw %}\n' }}", "{# {% raw %}\n #}{{ '{% raw %}\n' }}"),
-            ("{% raw %}it's {{ \"{% endraw %}{% raw %}\n{% endraw %}", "{% raw %}it's {{ \"{% endraw %}{% raw +%}\n{% endraw %}"),
-            ("{% raw %}{% it's {% endraw %}{% raw %}\n'{% endraw %}", "{% raw %}{% it's {% endraw %}{% raw +%}\n'{% endraw %}"),
+            (
+                "{% raw %}it's {{ \"{% endraw %}{% raw %}\n{% endraw %}",
+                "{% raw %}it's {{ \"{% endraw %}{% raw +%}\n{% endraw %}",
+            ),
+            (
+                "{% raw %}{% it's {% endraw %}{% raw %}\n'{% endraw %}",
+                "{% raw %}{% it's {% endraw %}{% raw +%}\n'{% endraw %}",
+            ),
             ("raw {{ unclosed", "raw {{ unclosed"),
         ] {
             assert_eq!(super::as_jinja_reads(template), wanted);

@@ -72,6 +72,7 @@ pub(crate) fn source_of(name: &str) -> Option<Cow<'_, str>> {
 
 /// Returns the path and text of a template file.
 pub(crate) fn file_of(name: &str) -> Option<(PathBuf, String)> {
-    let (path, text) = name.trim_start_matches([GAPS, APART]).strip_prefix(FILE)?.split_once('\0')?;
+    let (path, text) =
+        name.trim_start_matches([GAPS, APART]).strip_prefix(FILE)?.split_once('\0')?;
     Some((PathBuf::from(path), text.to_owned()))
 }

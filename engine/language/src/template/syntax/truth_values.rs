@@ -111,7 +111,10 @@ const DICT_FILTERS: &[&str] = &["combine", "items2dict"];
 
 /// Finds the first part that makes a condition non-boolean, and suggests a rewrite; `None` if there
 /// is none. `variable` returns a variable's type, if its definition is known.
-pub(crate) fn missing(condition: &str, variable: &dyn Fn(&str) -> Option<Kind>) -> Option<NoTruthValue> {
+pub(crate) fn missing(
+    condition: &str,
+    variable: &dyn Fn(&str) -> Option<Kind>,
+) -> Option<NoTruthValue> {
     const BEFORE: &str = "{{ ";
     // Templates inside conditions are deprecated anyway.
     if super::is_template(condition) || condition.trim().is_empty() {
@@ -123,14 +126,20 @@ pub(crate) fn missing(condition: &str, variable: &dyn Fn(&str) -> Option<Kind>) 
     let [Stmt::EmitExpr(condition_itself)] = template.children.as_slice() else { return None };
     let mut parts = Vec::new();
     collect_result_parts(&condition_itself.expr, &mut parts);
-    let wrong: Vec<_> = parts.iter().filter_map(|part| Some((*part, known(part, variable)?))).collect();
+    let wrong: Vec<_> =
+        parts.iter().filter_map(|part| Some((*part, known(part, variable)?))).collect();
     let (first, what) = wrong.first()?;
-    let text = |part: &Expr<'_>| source.get(start(part)..part.span().end_offset as usize).unwrap_or_default().to_owned();
+    let text = |part: &Expr<'_>| {
+        source.get(start(part)..part.span().end_offset as usize).unwrap_or_default().to_owned()
+    };
     let always = parts.len() == 1 && !what.by_default && !what.may_differ;
     let (part, kind) = (text(first), what.kind);
     let mut mended = source.clone();
     for (part, known) in wrong.iter().rev() {
-        mended.replace_range(start(part)..part.span().end_offset as usize, &as_boolean(&text(part), part, known));
+        mended.replace_range(
+            start(part)..part.span().end_offset as usize,
+            &as_boolean(&text(part), part, known),
+        );
     }
     let mended = mended.strip_prefix(BEFORE)?.strip_suffix("}}")?.trim().to_owned();
     Some(NoTruthValue { part, kind, always, mended })
@@ -154,7 +163,11 @@ fn collect_result_parts<'e, 's>(e: &'e Expr<'s>, found: &mut Vec<&'e Expr<'s>>) 
 
 /// Rewrites a non-boolean part as a boolean expression, such as `x | length > 0`.
 fn as_boolean(text: &str, part: &Expr<'_>, known: &InferredType) -> String {
-    let text = if matches!(part, Expr::BinOp(_) | Expr::UnaryOp(_)) { format!("({text})") } else { text.to_owned() };
+    let text = if matches!(part, Expr::BinOp(_) | Expr::UnaryOp(_)) {
+        format!("({text})")
+    } else {
+        text.to_owned()
+    };
     match known.kind {
         // If the variable is defined, it can have any type.
         _ if known.by_default => format!("{text} is truthy"),
@@ -180,11 +193,17 @@ fn known(e: &Expr<'_>, variable: &dyn Fn(&str) -> Option<Kind>) -> Option<Inferr
         Expr::Const(c) => constant(c).and_then(InferredType::sure),
         Expr::List(_) | Expr::Tuple(_) => InferredType::sure(Kind::List),
         Expr::Map(_) => InferredType::sure(Kind::Dictionary),
-        Expr::Var(v) => variable(v.id).map(|kind| InferredType { kind, by_default: false, may_differ: true }),
+        Expr::Var(v) => {
+            variable(v.id).map(|kind| InferredType { kind, by_default: false, may_differ: true })
+        }
         Expr::UnaryOp(u) if matches!(u.op, UnaryOpKind::Neg) => InferredType::sure(Kind::Number),
         Expr::BinOp(b) => match b.op {
             BinOpKind::Concat => InferredType::sure(Kind::Text),
-            BinOpKind::Sub | BinOpKind::Mul | BinOpKind::Div | BinOpKind::FloorDiv | BinOpKind::Pow => InferredType::sure(Kind::Number),
+            BinOpKind::Sub
+            | BinOpKind::Mul
+            | BinOpKind::Div
+            | BinOpKind::FloorDiv
+            | BinOpKind::Pow => InferredType::sure(Kind::Number),
             BinOpKind::Add => known(&b.left, variable).or_else(|| known(&b.right, variable)),
             _ => None,
         },
@@ -192,8 +211,11 @@ fn known(e: &Expr<'_>, variable: &dyn Fn(&str) -> Option<Kind>) -> Option<Inferr
         Expr::GetAttr(g) => result_of_command(g.name),
         Expr::Call(c) => match &c.expr {
             Expr::GetAttr(method) => match method.name {
-                "split" | "splitlines" | "keys" | "values" | "items" => InferredType::sure(Kind::List),
-                "lower" | "upper" | "strip" | "lstrip" | "rstrip" | "replace" | "join" | "format" => InferredType::sure(Kind::Text),
+                "split" | "splitlines" | "keys" | "values" | "items" => {
+                    InferredType::sure(Kind::List)
+                }
+                "lower" | "upper" | "strip" | "lstrip" | "rstrip" | "replace" | "join"
+                | "format" => InferredType::sure(Kind::Text),
                 "find" | "count" | "index" => InferredType::sure(Kind::Number),
                 _ => None,
             },
@@ -214,7 +236,10 @@ fn result_of_command(name: &str) -> Option<InferredType> {
 }
 
 /// Infers the type of a filter's result; `None` if it may be a boolean or cannot be inferred.
-fn infer_filter_type(f: &Filter<'_>, variable: &dyn Fn(&str) -> Option<Kind>) -> Option<InferredType> {
+fn infer_filter_type(
+    f: &Filter<'_>,
+    variable: &dyn Fn(&str) -> Option<Kind>,
+) -> Option<InferredType> {
     let name = short(f.name);
     if matches!(name, "default" | "d") {
         let own = f.expr.as_ref().and_then(|inner| known(inner, variable));
@@ -223,9 +248,13 @@ fn infer_filter_type(f: &Filter<'_>, variable: &dyn Fn(&str) -> Option<Kind>) ->
             Some(_) => None,
             None => Some(Kind::Text),
         };
-        return own.or_else(|| other.map(|kind| InferredType { kind, by_default: true, may_differ: true }));
+        return own.or_else(|| {
+            other.map(|kind| InferredType { kind, by_default: true, may_differ: true })
+        });
     }
-    let of = |names: &[&str], kind: Kind| if names.contains(&name) { InferredType::sure(kind) } else { None };
+    let of = |names: &[&str], kind: Kind| {
+        if names.contains(&name) { InferredType::sure(kind) } else { None }
+    };
     of(STRING_FILTERS, Kind::Text)
         .or_else(|| of(LIST_FILTERS, Kind::List))
         .or_else(|| of(NUMBER_FILTERS, Kind::Number))
@@ -259,9 +288,18 @@ mod tests {
             assert_eq!((found.always, found.mended.as_str()), (always, mended), "{condition}");
             assert_eq!(missing(mended, &variable), None, "{mended}");
         }
-        for fine in
-            ["x", "not users", "x | bool", "x == 1", "x | default(false)", "'a' in x.stdout", "x is changed", "x.stat.exists", "true", ""]
-        {
+        for fine in [
+            "x",
+            "not users",
+            "x | bool",
+            "x == 1",
+            "x | default(false)",
+            "'a' in x.stdout",
+            "x is changed",
+            "x.stat.exists",
+            "true",
+            "",
+        ] {
             assert_eq!(missing(fine, &variable), None, "{fine}");
         }
     }

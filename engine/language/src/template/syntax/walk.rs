@@ -134,7 +134,10 @@ fn call(visit: &mut impl Visit, call: &Call<'_>) {
 
 fn args(visit: &mut impl Visit, all: &[CallArg<'_>]) {
     for arg in all {
-        let (CallArg::Pos(e) | CallArg::Kwarg(_, e) | CallArg::PosSplat(e) | CallArg::KwargSplat(e)) = arg;
+        let (CallArg::Pos(e)
+        | CallArg::Kwarg(_, e)
+        | CallArg::PosSplat(e)
+        | CallArg::KwargSplat(e)) = arg;
         visit.expr(e);
     }
 }

@@ -43,7 +43,8 @@ impl Call {
         Call::function(from_args::<(Rest<ValueOrKwargs>,)>(args)?.0)
     }
 
-    /// Fails if there are more positional arguments than `count`, or keyword arguments other than `names`.
+    /// Fails if there are more positional arguments than `count`, or keyword arguments other than
+    /// `names`.
     pub(crate) fn at_most(&self, count: usize, names: &[&str]) -> Result<(), Error> {
         match self.named.iter().find(|(name, _)| !names.contains(&name.as_str())) {
             Some((name, _)) => Err(refuse(format!("unexpected keyword argument '{name}'"))),
@@ -59,7 +60,8 @@ impl Call {
 
     /// Returns a required argument as a string.
     pub(crate) fn required_text(&self, position: usize, name: &str) -> Result<String, Error> {
-        self.text(position, name)?.ok_or_else(|| refuse(format!("the argument `{name}` must be a string")))
+        self.text(position, name)?
+            .ok_or_else(|| refuse(format!("the argument `{name}` must be a string")))
     }
 
     /// Returns an argument that is a size; a negative size is zero.
@@ -72,7 +74,8 @@ impl Call {
         Ok(self.int(position, name)?.and_then(|limit| usize::try_from(limit).ok()))
     }
 
-    /// Splits the raw arguments of a filter or test into its input value, positional and keyword ones.
+    /// Splits the raw arguments of a filter or test into its input value, positional and keyword
+    /// ones.
     pub(crate) fn filter(args: Rest<ValueOrKwargs>) -> Result<Call, Error> {
         let mut call = Call::function(args)?;
         if !call.positions.is_empty() {
@@ -81,7 +84,8 @@ impl Call {
         Ok(call)
     }
 
-    /// Splits the arguments as `filter` does, but takes the result of an inline `if` without `else` as an empty string.
+    /// Splits the arguments as `filter` does, but takes the result of an inline `if` without `else`
+    /// as an empty string.
     pub(crate) fn filter_defined(args: Rest<ValueOrKwargs>) -> Result<Call, Error> {
         let mut call = Call::filter(args)?;
         if is_missing_else(&call.value) {
@@ -96,14 +100,20 @@ impl Call {
         let mut args = vec![value];
         args.extend(self.positions.iter().skip(skip).cloned());
         if !self.named.is_empty() {
-            args.push(Kwargs::from_iter(self.named.iter().map(|(k, v)| (k.clone(), v.clone()))).into());
+            args.push(
+                Kwargs::from_iter(self.named.iter().map(|(k, v)| (k.clone(), v.clone()))).into(),
+            );
         }
         args
     }
 
     /// Returns a call on `value` with these arguments, omitting the first `skip` positional ones.
     pub(crate) fn of(&self, value: JinjaValue, skip: usize) -> Call {
-        Call { value, positions: self.positions.iter().skip(skip).cloned().collect(), named: self.named.clone() }
+        Call {
+            value,
+            positions: self.positions.iter().skip(skip).cloned().collect(),
+            named: self.named.clone(),
+        }
     }
 
     /// Returns true if the value is undefined.
@@ -128,7 +138,8 @@ impl Call {
 
     /// Returns a required argument as data.
     pub(crate) fn needs(&self, position: usize, name: &str) -> Result<Value, Error> {
-        self.data(position, name)?.ok_or_else(|| refuse(format!("the argument `{name}` is missing")))
+        self.data(position, name)?
+            .ok_or_else(|| refuse(format!("the argument `{name}` is missing")))
     }
 
     /// Returns an argument as a string, treating null as absent.
@@ -146,7 +157,10 @@ impl Call {
     pub(crate) fn int(&self, position: usize, name: &str) -> Result<Option<i64>, Error> {
         Ok(match self.data(position, name)? {
             None | Some(Value::Null) => None,
-            Some(v) => Some(int(&v).ok_or_else(|| refuse(format!("the argument `{name}` is not a number: {v}")))?),
+            Some(v) => Some(
+                int(&v)
+                    .ok_or_else(|| refuse(format!("the argument `{name}` is not a number: {v}")))?,
+            ),
         })
     }
 
@@ -168,7 +182,9 @@ impl Call {
 
 /// Returns true for any kind of undefined value, including an undefined chain.
 pub(crate) fn is_undefined(value: &JinjaValue) -> bool {
-    value.is_undefined() || value.downcast_object_ref::<ChainableUndefined>().is_some() || is_missing_else(value)
+    value.is_undefined()
+        || value.downcast_object_ref::<ChainableUndefined>().is_some()
+        || is_missing_else(value)
 }
 
 /// Returns true if a value is the result of a false inline `if` without `else`.
@@ -202,7 +218,9 @@ pub(crate) fn float(value: &Value) -> Option<f64> {
 fn parse_float(text: &str) -> Option<f64> {
     let text = unicode::ascii_digits(text.trim());
     let is_digit = |c: char| c.is_ascii_digit();
-    let separates_digits = |(at, _): (usize, &str)| text[..at].ends_with(is_digit) && text[at + 1..].starts_with(is_digit);
+    let separates_digits = |(at, _): (usize, &str)| {
+        text[..at].ends_with(is_digit) && text[at + 1..].starts_with(is_digit)
+    };
     text.match_indices('_').all(separates_digits).then(|| text.replace('_', "").parse().ok())?
 }
 

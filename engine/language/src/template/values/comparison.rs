@@ -47,7 +47,10 @@ pub(crate) fn equal(left: &JinjaValue, right: &JinjaValue) -> Result<bool, Error
 }
 
 /// Orders two sequences by their first items that differ.
-pub(crate) fn order_items(left: &[JinjaValue], right: &[JinjaValue]) -> Result<Option<Ordering>, Error> {
+pub(crate) fn order_items(
+    left: &[JinjaValue],
+    right: &[JinjaValue],
+) -> Result<Option<Ordering>, Error> {
     for (left, right) in left.iter().zip(right) {
         if !equal(left, right)? {
             return order(left, right);
@@ -56,7 +59,8 @@ pub(crate) fn order_items(left: &[JinjaValue], right: &[JinjaValue]) -> Result<O
     Ok(Some(left.len().cmp(&right.len())))
 }
 
-/// Orders the operands of `<`, `<=`, `>` and `>=`. Returns `None` if all four are false, as for NaN, and fails for types without an order.
+/// Orders the operands of `<`, `<=`, `>` and `>=`. Returns `None` if all four are false, as for
+/// NaN, and fails for types without an order.
 pub(crate) fn order(left: &JinjaValue, right: &JinjaValue) -> Result<Option<Ordering>, Error> {
     require(left)?;
     require(right)?;
@@ -66,14 +70,21 @@ pub(crate) fn order(left: &JinjaValue, right: &JinjaValue) -> Result<Option<Orde
     if [left, right].iter().any(|value| value.downcast_object_ref::<Gap>().is_some()) {
         return Ok(None);
     }
-    let is_object = |value: &JinjaValue| value.kind() == ValueKind::Plain && !integers::is_integer(value);
+    let is_object =
+        |value: &JinjaValue| value.kind() == ValueKind::Plain && !integers::is_integer(value);
     match (python_type(left), python_type(right)) {
         ("str", "str") | ("bytes", "bytes") => Ok(Some(left.cmp(right))),
-        ("list", "list") | ("tuple", "tuple") => order_items(&sequences::items(left)?, &sequences::items(right)?),
+        ("list", "list") | ("tuple", "tuple") => {
+            order_items(&sequences::items(left)?, &sequences::items(right)?)
+        }
         _ if is_object(left) && is_object(right) => Ok(Some(left.cmp(right))),
         // A date that was stored in a fact has become a string.
-        ("str", _) | (_, "str") if is_object(left) || is_object(right) => Ok(Some(left.to_string().cmp(&right.to_string()))),
-        (left, right) => Err(refuse(format!("'<' not supported between instances of '{left}' and '{right}'"))),
+        ("str", _) | (_, "str") if is_object(left) || is_object(right) => {
+            Ok(Some(left.to_string().cmp(&right.to_string())))
+        }
+        (left, right) => {
+            Err(refuse(format!("'<' not supported between instances of '{left}' and '{right}'")))
+        }
     }
 }
 
@@ -87,7 +98,8 @@ pub(crate) fn position(items: &[JinjaValue], wanted: &JinjaValue) -> Result<Opti
     Ok(None)
 }
 
-/// Sorts stably, also in reverse. The standard library's sort may panic if the order is not total, and cannot return an error.
+/// Sorts stably, also in reverse. The standard library's sort may panic if the order is not total,
+/// and cannot return an error.
 pub(crate) fn sort<T>(
     mut items: Vec<T>,
     reverse: bool,
@@ -97,7 +109,8 @@ pub(crate) fn sort<T>(
         return Ok(items);
     }
     let mut merged = Vec::with_capacity(items.len());
-    let mut right = sort(items.split_off(items.len() / 2), reverse, compare)?.into_iter().peekable();
+    let mut right =
+        sort(items.split_off(items.len() / 2), reverse, compare)?.into_iter().peekable();
     let precedes = Some(if reverse { Ordering::Greater } else { Ordering::Less });
     for item in sort(items, reverse, compare)? {
         while let Some(next) = right.peek()

@@ -48,7 +48,8 @@ impl List {
     pub(crate) fn slots(&self) -> Vec<LazyValue> {
         locked(&self.0).clone()
     }
-    /// Returns the items, each rendered; unknown values and secrets among them taint the running template.
+    /// Returns the items, each rendered; unknown values and secrets among them taint the running
+    /// template.
     pub(crate) fn items(&self) -> Vec<JinjaValue> {
         let length = locked(&self.0).len();
         (0..length).filter_map(|i| self.item(i)).collect()
@@ -65,7 +66,8 @@ impl List {
         }
         Some(settled.value())
     }
-    /// Returns an item as `item` does, but undefined instead of an error if its own template is undefined.
+    /// Returns an item as `item` does, but undefined instead of an error if its own template is
+    /// undefined.
     pub(crate) fn item_or_undefined(&self, index: usize) -> Option<JinjaValue> {
         let item = self.item(index)?;
         if item.kind() == ValueKind::Invalid
@@ -77,7 +79,9 @@ impl List {
         Some(item)
     }
     pub(crate) fn has_undefined_item(&self) -> bool {
-        locked(&self.0).iter().any(|slot| matches!(slot, LazyValue::Ready(item) if item.is_undefined()))
+        locked(&self.0)
+            .iter()
+            .any(|slot| matches!(slot, LazyValue::Ready(item) if item.is_undefined()))
     }
     pub(crate) fn len(&self) -> usize {
         locked(&self.0).len()
@@ -89,7 +93,9 @@ impl List {
     /// is out of range.
     fn index(&self, index: i64) -> Option<usize> {
         let length = locked(&self.0).len() as i64;
-        usize::try_from(if index < 0 { index + length } else { index }).ok().filter(|i| (*i as i64) < length)
+        usize::try_from(if index < 0 { index + length } else { index })
+            .ok()
+            .filter(|i| (*i as i64) < length)
     }
 }
 
@@ -107,9 +113,17 @@ impl Object for List {
         Some(locked(&self.0).len())
     }
     fn render(self: &Arc<Self>, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&text_of(&JinjaValue::from_dyn_object(self.clone())).unwrap_or_else(|e| format!("<{e}>")))
+        f.write_str(
+            &text_of(&JinjaValue::from_dyn_object(self.clone()))
+                .unwrap_or_else(|e| format!("<{e}>")),
+        )
     }
-    fn call_method(self: &Arc<Self>, _: &mut State<'_, '_>, method: &str, args: &[JinjaValue]) -> Result<JinjaValue, Error> {
+    fn call_method(
+        self: &Arc<Self>,
+        _: &mut State<'_, '_>,
+        method: &str,
+        args: &[JinjaValue],
+    ) -> Result<JinjaValue, Error> {
         let none = JinjaValue::from(());
         Ok(match method {
             "append" => {
@@ -129,21 +143,25 @@ impl Object for List {
                 let (i, v): (i64, JinjaValue) = from_args(args)?;
                 self.edit(|l| {
                     let n = l.len() as i64;
-                    l.insert((if i < 0 { i + n } else { i }).clamp(0, n) as usize, LazyValue::Ready(v));
+                    l.insert(
+                        (if i < 0 { i + n } else { i }).clamp(0, n) as usize,
+                        LazyValue::Ready(v),
+                    );
                 });
                 none
             }
             "pop" => {
                 let (i,): (Option<i64>,) = from_args(args)?;
-                let i = self.index(i.unwrap_or(-1)).ok_or_else(|| refuse("pop index out of range"))?;
+                let i =
+                    self.index(i.unwrap_or(-1)).ok_or_else(|| refuse("pop index out of range"))?;
                 let popped = self.item(i).unwrap_or_default();
                 self.edit(|l| l.remove(i));
                 popped
             }
             "remove" => {
                 let (v,): (JinjaValue,) = from_args(args)?;
-                let i =
-                    comparison::position(&self.items(), &v)?.ok_or_else(|| refuse("the list to remove from does not hold this value"))?;
+                let i = comparison::position(&self.items(), &v)?
+                    .ok_or_else(|| refuse("the list to remove from does not hold this value"))?;
                 self.edit(|l| l.remove(i));
                 none
             }
@@ -158,7 +176,8 @@ impl Object for List {
             "sort" => {
                 let call = Call::method(args)?;
                 call.at_most(0, &["reverse"])?;
-                let items = comparison::sort(self.items(), call.flag(0, "reverse")?, &comparison::order)?;
+                let items =
+                    comparison::sort(self.items(), call.flag(0, "reverse")?, &comparison::order)?;
                 self.edit(|l| *l = items.into_iter().map(LazyValue::Ready).collect());
                 none
             }
@@ -178,14 +197,16 @@ impl Dict {
     pub(crate) fn slots(&self) -> Vec<(JinjaValue, LazyValue)> {
         locked(&self.entries).iter().map(|(k, v)| (k.clone(), v.clone())).collect()
     }
-    /// Returns the entries, each rendered; unknown values and secrets among them taint the running template.
+    /// Returns the entries, each rendered; unknown values and secrets among them taint the running
+    /// template.
     pub(crate) fn items(&self) -> Vec<(JinjaValue, JinjaValue)> {
         self.keys().into_iter().filter_map(|k| self.item(&k).map(|v| (k, v))).collect()
     }
     fn keys(&self) -> Vec<JinjaValue> {
         locked(&self.entries).keys().cloned().collect()
     }
-    /// Returns the form in which a key is stored. `true` and `1` are the same key, but MiniJinja hashes them differently.
+    /// Returns the form in which a key is stored. `true` and `1` are the same key, but MiniJinja
+    /// hashes them differently.
     fn stored_key(&self, key: &JinjaValue) -> JinjaValue {
         // Hashing a container locks it, and it may be this dictionary.
         if key.as_object().is_some() && !is_hashable(key) {
@@ -193,10 +214,14 @@ impl Dict {
         }
         let twin = match key.kind() {
             ValueKind::Bool => Some(JinjaValue::from(i64::from(key.is_true()))),
-            ValueKind::Number => key.as_i64().filter(|number| matches!(number, 0 | 1)).map(|number| JinjaValue::from(number == 1)),
+            ValueKind::Number => key
+                .as_i64()
+                .filter(|number| matches!(number, 0 | 1))
+                .map(|number| JinjaValue::from(number == 1)),
             _ => None,
         };
-        twin.and_then(|twin| Some(locked(&self.entries).get_key_value(&twin)?.0.clone())).unwrap_or_else(|| key.clone())
+        twin.and_then(|twin| Some(locked(&self.entries).get_key_value(&twin)?.0.clone()))
+            .unwrap_or_else(|| key.clone())
     }
     fn insert(&self, key: JinjaValue, value: JinjaValue) {
         let key = self.stored_key(&key);
@@ -261,7 +286,10 @@ pub(crate) fn pairs(value: &JinjaValue) -> Result<Vec<(JinjaValue, JinjaValue)>,
                 true => value.get_item(&x).map(|v| (x, v)),
                 false => match <[JinjaValue; 2]>::try_from(sequences::items(&x)?) {
                     Ok([key, value]) => Ok((key, value)),
-                    Err(items) => Err(refuse(format!("a dictionary is made of pairs, but an item has length {}", items.len()))),
+                    Err(items) => Err(refuse(format!(
+                        "a dictionary is made of pairs, but an item has length {}",
+                        items.len()
+                    ))),
                 },
             }
         })
@@ -287,9 +315,17 @@ impl Object for Dict {
         Some(locked(&self.entries).len())
     }
     fn render(self: &Arc<Self>, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&text_of(&JinjaValue::from_dyn_object(self.clone())).unwrap_or_else(|e| format!("<{e}>")))
+        f.write_str(
+            &text_of(&JinjaValue::from_dyn_object(self.clone()))
+                .unwrap_or_else(|e| format!("<{e}>")),
+        )
     }
-    fn call_method(self: &Arc<Self>, _: &mut State<'_, '_>, method: &str, args: &[JinjaValue]) -> Result<JinjaValue, Error> {
+    fn call_method(
+        self: &Arc<Self>,
+        _: &mut State<'_, '_>,
+        method: &str,
+        args: &[JinjaValue],
+    ) -> Result<JinjaValue, Error> {
         let none = JinjaValue::from(());
         Ok(match method {
             "update" => {
@@ -326,7 +362,10 @@ impl Object for Dict {
                 found
             }
             "popitem" => {
-                let last = self.items().pop().ok_or_else(|| refuse("the dictionary to pop from is empty"))?;
+                let last = self
+                    .items()
+                    .pop()
+                    .ok_or_else(|| refuse("the dictionary to pop from is empty"))?;
                 locked(&self.entries).pop();
                 JinjaValue::from(Tuple::from([last.0, last.1]))
             }
@@ -334,10 +373,15 @@ impl Object for Dict {
                 locked(&self.entries).clear();
                 none
             }
-            "copy" => JinjaValue::from_object(Dict { entries: Mutex::new(self.slots().into_iter().collect()), name: self.name.clone() }),
+            "copy" => JinjaValue::from_object(Dict {
+                entries: Mutex::new(self.slots().into_iter().collect()),
+                name: self.name.clone(),
+            }),
             "keys" => list(self.keys()),
             "values" => list(self.items().into_iter().map(|(_, v)| v)),
-            "items" | "iteritems" => list(self.items().into_iter().map(|(k, v)| JinjaValue::from(Tuple::from([k, v])))),
+            "items" | "iteritems" => {
+                list(self.items().into_iter().map(|(k, v)| JinjaValue::from(Tuple::from([k, v]))))
+            }
             "has_key" => {
                 let (key,): (JinjaValue,) = from_args(args)?;
                 let key = self.stored_key(&key);
@@ -360,8 +404,12 @@ pub(crate) fn fresh(value: JinjaValue) -> Result<JinjaValue, Error> {
     }
     match object.repr() {
         ObjectRepr::Seq => Ok(list(value.try_iter()?.checked().collect::<Result<Vec<_>, _>>()?)),
-        ObjectRepr::Iterable if object.enumerator_len().is_some() => Ok(list(value.try_iter()?.checked().collect::<Result<Vec<_>, _>>()?)),
-        ObjectRepr::Map if object.downcast_ref::<IndexMap<JinjaValue, JinjaValue>>().is_some() => Ok(dict(pairs(&value)?)),
+        ObjectRepr::Iterable if object.enumerator_len().is_some() => {
+            Ok(list(value.try_iter()?.checked().collect::<Result<Vec<_>, _>>()?))
+        }
+        ObjectRepr::Map if object.downcast_ref::<IndexMap<JinjaValue, JinjaValue>>().is_some() => {
+            Ok(dict(pairs(&value)?))
+        }
         _ => Ok(value),
     }
 }

@@ -30,7 +30,9 @@ pub(crate) fn to_jinja(value: Value) -> JinjaValue {
         Value::Str(_) if let Some(temporal) = datetime::from_data(&value) => temporal,
         Value::Str(s) => JinjaValue::from(s),
         Value::Unknown(what) => taint::unknown_value(&what),
-        v @ (Value::List(_) | Value::Map(_) | Value::Secret(_)) => LazyValue::Data(v).resolve(None).value(),
+        v @ (Value::List(_) | Value::Map(_) | Value::Secret(_)) => {
+            LazyValue::Data(v).resolve(None).value()
+        }
     }
 }
 
@@ -60,7 +62,8 @@ fn number(value: &JinjaValue) -> Result<Value, Error> {
     if let Some(small) = value.as_i64().filter(|_| value.is_integer()) {
         return Ok(Value::Int(small));
     }
-    integers::from_jinja(value).map_or_else(|| f64::try_from(value.clone()).map(Value::Float), integers::to_data)
+    integers::from_jinja(value)
+        .map_or_else(|| f64::try_from(value.clone()).map(Value::Float), integers::to_data)
 }
 
 /// Converts a template value to data. Unknown and secret entries of containers stay unknown and
@@ -83,7 +86,9 @@ pub(crate) fn data(value: &JinjaValue) -> Result<Value, Error> {
 /// Returns the error that an invalid value carries.
 pub(crate) fn invalid(value: &JinjaValue) -> Error {
     // MiniJinja only returns it while iterating over a list.
-    let checked = JinjaValue::from(vec![value.clone()]).try_iter().and_then(|items| items.checked().collect::<Result<Vec<_>, _>>());
+    let checked = JinjaValue::from(vec![value.clone()])
+        .try_iter()
+        .and_then(|items| items.checked().collect::<Result<Vec<_>, _>>());
     checked.err().unwrap_or_else(|| refuse("invalid value"))
 }
 
@@ -109,10 +114,16 @@ fn container(value: &JinjaValue) -> Result<Value, Error> {
     with_container_limit(|| container_to_data(value))
 }
 
-/// Converts a list or dictionary to data, entry by entry; an undefined chain fails, and any other object becomes its string.
+/// Converts a list or dictionary to data, entry by entry; an undefined chain fails, and any other
+/// object becomes its string.
 fn container_to_data(value: &JinjaValue) -> Result<Value, Error> {
     if let Some(list) = value.downcast_object_ref::<List>() {
-        return list.slots().iter().map(LazyValue::data).collect::<Result<Vec<_>, _>>().map(Value::list);
+        return list
+            .slots()
+            .iter()
+            .map(LazyValue::data)
+            .collect::<Result<Vec<_>, _>>()
+            .map(Value::list);
     }
     if let Some(dict) = value.downcast_object_ref::<Dict>() {
         let mut map = Map::default();
@@ -138,9 +149,12 @@ fn container_to_data(value: &JinjaValue) -> Result<Value, Error> {
             }
             Ok(Value::Map(Arc::new(map)))
         }
-        ValueKind::Seq | ValueKind::Iterable => {
-            value.try_iter()?.checked().map(|x| data(&x?)).collect::<Result<Vec<_>, _>>().map(Value::list)
-        }
+        ValueKind::Seq | ValueKind::Iterable => value
+            .try_iter()?
+            .checked()
+            .map(|x| data(&x?))
+            .collect::<Result<Vec<_>, _>>()
+            .map(Value::list),
         _ => Ok(Value::str(value.to_string())),
     }
 }
@@ -155,13 +169,25 @@ pub(crate) fn defined(value: &JinjaValue) -> Result<Value, Error> {
         other => Some(other.data()),
     };
     if let Some(list) = value.downcast_object_ref::<List>() {
-        return list.slots().into_iter().filter_map(kept).collect::<Result<Vec<_>, _>>().map(Value::list);
+        return list
+            .slots()
+            .into_iter()
+            .filter_map(kept)
+            .collect::<Result<Vec<_>, _>>()
+            .map(Value::list);
     }
     if value.is_tuple() {
-        return value.try_iter()?.filter_map(|item| kept(LazyValue::Ready(item))).collect::<Result<Vec<_>, _>>().map(Value::list);
+        return value
+            .try_iter()?
+            .filter_map(|item| kept(LazyValue::Ready(item)))
+            .collect::<Result<Vec<_>, _>>()
+            .map(Value::list);
     }
     if let Some(dict) = value.downcast_object_ref::<Dict>() {
-        let pairs = dict.slots().into_iter().filter_map(|(k, slot)| kept(slot).map(|v| Ok((data(&k)?, v?))));
+        let pairs = dict
+            .slots()
+            .into_iter()
+            .filter_map(|(k, slot)| kept(slot).map(|v| Ok((data(&k)?, v?))));
         return pairs.collect::<Result<Map, Error>>().map(Value::from);
     }
     data(value)
@@ -228,12 +254,17 @@ fn write(value: &JinjaValue, tuples: bool, out: &mut String) -> Result<(), Error
         ValueKind::Bool => out.push_str(if value.is_true() { "True" } else { "False" }),
         ValueKind::Number if value.is_integer() => out.push_str(&value.to_string()),
         ValueKind::Number => out.push_str(&python_float(f64::try_from(value.clone())?)),
-        ValueKind::String => {
-            out.push_str(&unicode::escape_unless(&python_quoted(value.as_str().unwrap_or_default()), unicode::is_printable))
-        }
+        ValueKind::String => out.push_str(&unicode::escape_unless(
+            &python_quoted(value.as_str().unwrap_or_default()),
+            unicode::is_printable,
+        )),
         ValueKind::Bytes => write_bytes(value.as_bytes().unwrap_or_default(), out),
         // `out` is non-empty only inside a container.
-        ValueKind::Plain if let Some(temporal) = datetime::of(value).filter(|_| !out.is_empty()) => out.push_str(&temporal.repr()),
+        ValueKind::Plain
+            if let Some(temporal) = datetime::of(value).filter(|_| !out.is_empty()) =>
+        {
+            out.push_str(&temporal.repr())
+        }
         ValueKind::Map => with_container_limit(|| write_map(value, tuples, out))?,
         _ if (value.is_tuple() && tuples) || group::is_group(value) => {
             with_container_limit(|| write_items(value, tuples, out, '('))?;
@@ -252,7 +283,12 @@ fn write(value: &JinjaValue, tuples: bool, out: &mut String) -> Result<(), Error
     Ok(())
 }
 
-fn write_items(value: &JinjaValue, tuples: bool, out: &mut String, open: char) -> Result<(), Error> {
+fn write_items(
+    value: &JinjaValue,
+    tuples: bool,
+    out: &mut String,
+    open: char,
+) -> Result<(), Error> {
     out.push(open);
     let items = value.try_iter()?.checked().filter(|item| !item.as_ref().is_ok_and(is_omitted));
     for (i, item) in items.enumerate() {
@@ -266,7 +302,9 @@ fn write_items(value: &JinjaValue, tuples: bool, out: &mut String, open: char) -
 
 fn write_map(value: &JinjaValue, tuples: bool, out: &mut String) -> Result<(), Error> {
     out.push('{');
-    for (i, (key, item)) in containers::pairs(value)?.into_iter().filter(|(_, item)| !is_omitted(item)).enumerate() {
+    for (i, (key, item)) in
+        containers::pairs(value)?.into_iter().filter(|(_, item)| !is_omitted(item)).enumerate()
+    {
         if i > 0 {
             out.push_str(", ");
         }
@@ -301,8 +339,13 @@ mod tests {
         assert!(data(&value).is_ok() && printed(&value).is_ok());
         assert_eq!(CONVERSION_STATE.get(), (0, 1023));
         // Pretend that this many containers of the same value were already converted.
-        for (before, fits) in [(limits::CONTAINERS - 1023, true), (limits::CONTAINERS - 1022, false)] {
-            for convert in [|value: &JinjaValue| data(value).map(drop), |value: &JinjaValue| printed(value).map(drop)] {
+        for (before, fits) in
+            [(limits::CONTAINERS - 1023, true), (limits::CONTAINERS - 1022, false)]
+        {
+            for convert in [
+                |value: &JinjaValue| data(value).map(drop),
+                |value: &JinjaValue| printed(value).map(drop),
+            ] {
                 CONVERSION_STATE.set((1, before));
                 assert_eq!(convert(&value).is_ok(), fits);
                 CONVERSION_STATE.set((0, 0));

@@ -31,7 +31,8 @@ pub(crate) fn refuse(message: impl Into<String>) -> Error {
 
 /// Wraps a diagnostic in a MiniJinja error.
 pub(crate) fn from_diagnostic(diagnostic: Diagnostic) -> Error {
-    Error::new(ErrorKind::InvalidOperation, diagnostic.summary.clone()).with_source(Problem(diagnostic))
+    Error::new(ErrorKind::InvalidOperation, diagnostic.summary.clone())
+        .with_source(Problem(diagnostic))
 }
 
 /// A failed lookup of a variable or entry.
@@ -45,7 +46,8 @@ pub(crate) struct Miss {
 }
 
 impl Miss {
-    /// Returns the error if this is a miss of the variable `name`, which exists but whose own template is undefined.
+    /// Returns the error if this is a miss of the variable `name`, which exists but whose own
+    /// template is undefined.
     pub(crate) fn cause_for(self, name: &str) -> Option<Diagnostic> {
         self.cause.filter(|_| self.key == name)
     }
@@ -133,7 +135,12 @@ pub(crate) fn forget_misses() {
 
 /// Converts a MiniJinja error to a diagnostic, located within the template that starts at `place`.
 /// For a file, `file` is the number of lines that precede the text.
-pub(crate) fn diagnose(error: &Error, place: &Place, file: Option<usize>, frame: &Frame) -> Diagnostic {
+pub(crate) fn diagnose(
+    error: &Error,
+    place: &Place,
+    file: Option<usize>,
+    frame: &Frame,
+) -> Diagnostic {
     let mut inner: Option<&(dyn std::error::Error + 'static)> = std::error::Error::source(error);
     let mut deepest = error;
     while let Some(e) = inner {
@@ -149,12 +156,15 @@ pub(crate) fn diagnose(error: &Error, place: &Place, file: Option<usize>, frame:
     }
     let diagnostic = match deepest.kind() {
         ErrorKind::UndefinedError => undefined(deepest, frame),
-        ErrorKind::UnknownFilter | ErrorKind::UnknownTest => unknown_name(deepest, frame.engine()).said_while("Syntax error in template"),
+        ErrorKind::UnknownFilter | ErrorKind::UnknownTest => {
+            unknown_name(deepest, frame.engine()).said_while("Syntax error in template")
+        }
         ErrorKind::SyntaxError | ErrorKind::BadEscape => {
             return unreadable(deepest, place, file);
         }
         _ if undefined_in_detail(deepest).is_some() => undefined(deepest, frame),
-        _ => Diagnostic::new(Kind::Template, error_summary(deepest)).said_while("Error rendering template"),
+        _ => Diagnostic::new(Kind::Template, error_summary(deepest))
+            .said_while("Error rendering template"),
     };
     let at = locate(deepest, place, file, subject(&diagnostic));
     diagnostic.at(&at)
@@ -168,9 +178,14 @@ fn subject(error: &Diagnostic) -> Option<&str> {
 /// Converts a template's syntax error to a located diagnostic. For a file, `file` is the number of
 /// lines that precede the text.
 pub(crate) fn unreadable(error: &Error, place: &Place, file: Option<usize>) -> Diagnostic {
-    let detail = error.detail().unwrap_or("syntax error").replace("end of variable block", "end of the expression");
+    let detail = error
+        .detail()
+        .unwrap_or("syntax error")
+        .replace("end of variable block", "end of the expression");
     let words = format!("Syntax error in template: {}", jinja_wording(&detail));
-    Diagnostic::new(Kind::Template, format!("cannot read this template: {detail}")).said(words).at(&locate(error, place, file, None))
+    Diagnostic::new(Kind::Template, format!("cannot read this template: {detail}"))
+        .said(words)
+        .at(&locate(error, place, file, None))
 }
 
 /// Rewords a syntax error as Jinja would report it.
@@ -193,12 +208,17 @@ pub(crate) fn of_plugin(kind: &str, name: &str, error: Error) -> Error {
     let diagnostic = match (problem, deepest.downcast_ref::<Error>().unwrap_or(&error)) {
         (Some(problem), _) if problem.0.kind == Kind::Undefined => return error,
         (Some(problem), _) => problem.0.clone(),
-        (None, e) if e.kind() == ErrorKind::UndefinedError || undefined_in_detail(e).is_some() => return error,
-        (None, e) if matches!(e.kind(), ErrorKind::UnknownFilter | ErrorKind::UnknownTest) => match Frame::running() {
-            Some(frame) => unknown_name(e, frame.engine()),
-            None => Diagnostic::new(Kind::Template, error_summary(e)),
-        },
-        (None, e) => Diagnostic::new(Kind::Template, error_summary(e)).said(e.detail().map_or_else(|| error_summary(e), str::to_owned)),
+        (None, e) if e.kind() == ErrorKind::UndefinedError || undefined_in_detail(e).is_some() => {
+            return error;
+        }
+        (None, e) if matches!(e.kind(), ErrorKind::UnknownFilter | ErrorKind::UnknownTest) => {
+            match Frame::running() {
+                Some(frame) => unknown_name(e, frame.engine()),
+                None => Diagnostic::new(Kind::Template, error_summary(e)),
+            }
+        }
+        (None, e) => Diagnostic::new(Kind::Template, error_summary(e))
+            .said(e.detail().map_or_else(|| error_summary(e), str::to_owned)),
     };
     from_diagnostic(diagnostic.said_while(&format!("The {kind} plugin '{name}' failed")))
 }
@@ -206,7 +226,9 @@ pub(crate) fn of_plugin(kind: &str, name: &str, error: Error) -> Error {
 /// Formats a MiniJinja error as a summary without a full stop.
 fn error_summary(error: &Error) -> String {
     match error.detail() {
-        Some(detail) if error.kind() == ErrorKind::InvalidOperation => detail.trim_end_matches('.').to_owned(),
+        Some(detail) if error.kind() == ErrorKind::InvalidOperation => {
+            detail.trim_end_matches('.').to_owned()
+        }
         Some(detail) => format!("{}: {detail}", error.kind()),
         None => error.kind().to_string(),
     }
@@ -216,9 +238,15 @@ fn error_summary(error: &Error) -> String {
 fn unknown_name(error: &Error, engine: &dyn Engine) -> Diagnostic {
     let detail = error.detail().unwrap_or_default();
     let name = detail.split(' ').nth(1).unwrap_or(detail);
-    let kind = if error.kind() == ErrorKind::UnknownFilter { PluginKind::Filter } else { PluginKind::Test };
+    let kind = if error.kind() == ErrorKind::UnknownFilter {
+        PluginKind::Filter
+    } else {
+        PluginKind::Test
+    };
     let (what, known) = (kind.word(), engine.native_names(kind).iter().copied());
-    Diagnostic::new(Kind::Template, format!("there is no {what} `{name}`")).said(format!("No {what} named '{name}'.")).nearest(name, known)
+    Diagnostic::new(Kind::Template, format!("there is no {what} `{name}`"))
+        .said(format!("No {what} named '{name}'."))
+        .nearest(name, known)
 }
 
 /// Extracts the expression from a MiniJinja message of the form "`a.b` is undefined".
@@ -229,7 +257,8 @@ fn undefined_in_detail(error: &Error) -> Option<&str> {
     Some(&detail[start + 1..end])
 }
 
-/// Builds the diagnostic for an undefined variable or attribute from the recorded failed lookups, with a "did you mean" hint.
+/// Builds the diagnostic for an undefined variable or attribute from the recorded failed lookups,
+/// with a "did you mean" hint.
 fn undefined(error: &Error, frame: &Frame) -> Diagnostic {
     let expression = undefined_in_detail(error).unwrap_or_default();
     let last = last_part(expression);
@@ -237,20 +266,24 @@ fn undefined(error: &Error, frame: &Frame) -> Diagnostic {
         let latest = m.iter().rev().find(|m| last.is_empty() || m.key == last)?;
         // MiniJinja looks the name up again while building its message, so prefer the miss that has
         // a cause.
-        let told = m.iter().rev().find(|m| m.key == latest.key && m.owner.is_none() && latest.owner.is_none() && m.cause.is_some());
+        let told = m.iter().rev().find(|m| {
+            m.key == latest.key && m.owner.is_none() && latest.owner.is_none() && m.cause.is_some()
+        });
         told.or(Some(latest)).cloned()
     });
     let Some(miss) = miss else {
         let name = if expression.is_empty() { "a value in this template" } else { expression };
         return match expression.rsplit_once('.') {
             Some((owner, key)) => {
-                let error = Diagnostic::new(Kind::Undefined, format!("`{owner}` has no attribute `{key}`"));
+                let error =
+                    Diagnostic::new(Kind::Undefined, format!("`{owner}` has no attribute `{key}`"));
                 match type_of(owner, frame) {
                     Some(kind) => error.said(no_attribute(&kind, key)),
                     None => error,
                 }
             }
-            None => Diagnostic::new(Kind::Undefined, format!("`{name}` is undefined")).said(format!("'{name}' is undefined")),
+            None => Diagnostic::new(Kind::Undefined, format!("`{name}` is undefined"))
+                .said(format!("'{name}' is undefined")),
         };
     };
     if let Some(cause) = miss.cause {
@@ -277,7 +310,9 @@ fn undefined(error: &Error, frame: &Frame) -> Diagnostic {
                 "variable" => no_attribute("HostVarsVars", &miss.key),
                 _ => no_attribute("dict", &miss.key),
             };
-            Diagnostic::new(Kind::Undefined, format!("{owner} has no {has} `{}`", miss.key)).said(words).nearest(&miss.key, known)
+            Diagnostic::new(Kind::Undefined, format!("{owner} has no {has} `{}`", miss.key))
+                .said(words)
+                .nearest(&miss.key, known)
         }
     }
 }
@@ -293,7 +328,10 @@ fn no_attribute(kind: &str, key: &str) -> String {
 fn type_of(expression: &str, frame: &Frame) -> Option<String> {
     let frame = frame.shared()?;
     let template = format!("{{{{ ({expression}) | type_debug }}}}");
-    let found = taint::isolated(|| frame.engine().evaluate(&template, &Place::nowhere("type"), &frame)).0.ok()?;
+    let found =
+        taint::isolated(|| frame.engine().evaluate(&template, &Place::nowhere("type"), &frame))
+            .0
+            .ok()?;
     found.as_str().filter(|t| *t != "Undefined").map(str::to_owned)
 }
 

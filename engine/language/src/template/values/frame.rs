@@ -30,7 +30,12 @@ pub(crate) trait Engine: Send + Sync {
     ///
     /// # Errors
     /// The template cannot be parsed or rendered.
-    fn render(&self, syntax: &Syntax, name: &str, names: JinjaValue) -> std::result::Result<String, Error>;
+    fn render(
+        &self,
+        syntax: &Syntax,
+        name: &str,
+        names: JinjaValue,
+    ) -> std::result::Result<String, Error>;
     /// Renders the string at `place` in the scope of `frame`.
     ///
     /// # Errors
@@ -72,7 +77,11 @@ impl Frame {
     }
 
     /// Creates a frame that templates reach through a path, such as `hostvars['a']`.
-    fn labelled(label: impl Into<Arc<str>>, scope: Arc<dyn Scope>, engine: Arc<dyn Engine>) -> Arc<Frame> {
+    fn labelled(
+        label: impl Into<Arc<str>>,
+        scope: Arc<dyn Scope>,
+        engine: Arc<dyn Engine>,
+    ) -> Arc<Frame> {
         Arc::new(Frame { scope, engine, cache: Mutex::default(), label: Some(label.into()) })
     }
 
@@ -85,9 +94,15 @@ impl Frame {
     fn record_miss(&self, name: &str) {
         match &self.label {
             _ if rewrite::is_own(name) => {}
-            Some(label) => {
-                missed_entry(name, Owner { name: Some(label.clone()), has: "variable", known: Known::Scope(self.scope.clone()) }, None)
-            }
+            Some(label) => missed_entry(
+                name,
+                Owner {
+                    name: Some(label.clone()),
+                    has: "variable",
+                    known: Known::Scope(self.scope.clone()),
+                },
+                None,
+            ),
             None if FUNCTIONS.contains(&name) => {}
             None => missed_variable(name, None),
         }
@@ -157,7 +172,10 @@ impl Frame {
     }
 
     /// Returns a frame over the same scope with extra variables, which shadow the scope's own.
-    pub(crate) fn with(self: &Arc<Self>, names: IndexMap<String, protocol::value::Value>) -> Arc<Frame> {
+    pub(crate) fn with(
+        self: &Arc<Self>,
+        names: IndexMap<String, protocol::value::Value>,
+    ) -> Arc<Frame> {
         Frame::new(Arc::new(OverlayScope { below: self.scope.clone(), names }), self.engine.clone())
     }
 
@@ -189,7 +207,10 @@ impl Frame {
                 Ok(settled) => self.mark_if_secret(name, settled),
                 Err(looping) => return Some(JinjaValue::from(from_diagnostic(*looping))),
             };
-            self.cache.lock().unwrap_or_else(PoisonError::into_inner).insert(name.to_owned(), settled.clone());
+            self.cache
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .insert(name.to_owned(), settled.clone());
             return value_or_miss(&settled, name);
         }
         value_or_miss(&slot, name)
@@ -198,7 +219,9 @@ impl Frame {
     /// Wraps a value as secret if the scope marks the variable `name` as secret.
     fn mark_if_secret(&self, name: &str, slot: LazyValue) -> LazyValue {
         match slot {
-            slot @ (LazyValue::Data(_) | LazyValue::Ready(_)) if self.scope.is_secret(name) => LazyValue::Secret(Box::new(slot)),
+            slot @ (LazyValue::Data(_) | LazyValue::Ready(_)) if self.scope.is_secret(name) => {
+                LazyValue::Secret(Box::new(slot))
+            }
             slot => slot,
         }
     }
@@ -212,17 +235,25 @@ impl Frame {
         let slot = match binding {
             Binding::Value(v) => self.mark_if_secret(name, LazyValue::Data(v)),
             Binding::Source(node) => LazyValue::Source(node, self.clone()),
-            Binding::Scopes(scopes) => {
-                LazyValue::Ready(JinjaValue::from_object(Frames { scopes, engine: self.engine.clone(), frames: Mutex::default() }))
-            }
-            Binding::Scope(scope) => LazyValue::Ready(JinjaValue::from_object(Names(Frame::labelled(name, scope, self.engine.clone())))),
+            Binding::Scopes(scopes) => LazyValue::Ready(JinjaValue::from_object(Frames {
+                scopes,
+                engine: self.engine.clone(),
+                frames: Mutex::default(),
+            })),
+            Binding::Scope(scope) => LazyValue::Ready(JinjaValue::from_object(Names(
+                Frame::labelled(name, scope, self.engine.clone()),
+            ))),
         };
-        self.cache.lock().unwrap_or_else(PoisonError::into_inner).insert(name.to_owned(), slot.clone());
+        self.cache
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .insert(name.to_owned(), slot.clone());
         slot
     }
 }
 
-/// Returns a variable's value for a template; `None`, with the cause recorded, if its own template is undefined.
+/// Returns a variable's value for a template; `None`, with the cause recorded, if its own template
+/// is undefined.
 fn value_or_miss(slot: &LazyValue, name: &str) -> Option<JinjaValue> {
     if let LazyValue::Undefined(cause) = slot {
         missed_variable(name, Some(cause.as_ref().clone()));
@@ -271,7 +302,8 @@ impl Object for Names {
     fn enumerate(self: &Arc<Self>) -> Enumerator {
         // Self-referential entries are accessible by name but are not enumerated.
         let inside = self.0.label.is_some();
-        let own = |name: &String| !(inside && (name == "vars" || self.0.is_host() && name == "hostvars"));
+        let own =
+            |name: &String| !(inside && (name == "vars" || self.0.is_host() && name == "hostvars"));
         Enumerator::Values(self.0.names().into_iter().filter(own).map(JinjaValue::from).collect())
     }
 }
@@ -299,11 +331,26 @@ impl Object for Frames {
             return Some(known.clone());
         }
         let Some(scope) = self.scopes.scope(name) else {
-            missed_entry(name, Owner { name: Some(Arc::from("hostvars")), has: "host", known: Known::Scopes(self.scopes.clone()) }, None);
+            missed_entry(
+                name,
+                Owner {
+                    name: Some(Arc::from("hostvars")),
+                    has: "host",
+                    known: Known::Scopes(self.scopes.clone()),
+                },
+                None,
+            );
             return None;
         };
-        let made = JinjaValue::from_object(Names(Frame::labelled(format!("hostvars['{name}']"), scope, self.engine.clone())));
-        self.frames.lock().unwrap_or_else(PoisonError::into_inner).insert(name.to_owned(), made.clone());
+        let made = JinjaValue::from_object(Names(Frame::labelled(
+            format!("hostvars['{name}']"),
+            scope,
+            self.engine.clone(),
+        )));
+        self.frames
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .insert(name.to_owned(), made.clone());
         Some(made)
     }
     fn enumerate(self: &Arc<Self>) -> Enumerator {
@@ -314,7 +361,9 @@ impl Object for Frames {
 /// Returns Ansible's type name for `hostvars` and its entries.
 pub(crate) fn python_type(value: &JinjaValue) -> Option<&'static str> {
     let hosts = value.downcast_object_ref::<Frames>().map(|_| "HostVars");
-    hosts.or_else(|| value.downcast_object_ref::<Names>().filter(|n| n.0.is_host()).map(|_| "HostVarsVars"))
+    hosts.or_else(|| {
+        value.downcast_object_ref::<Names>().filter(|n| n.0.is_host()).map(|_| "HostVarsVars")
+    })
 }
 
 /// Extra variables layered over a scope, such as the template lookup's `template_vars`.
@@ -371,5 +420,9 @@ pub(crate) fn use_volatile(what: &str) {
 /// or changed too early. Also prevents caching of the current render.
 pub(crate) fn in_time(frame: Option<&Frame>) -> std::result::Result<(), Error> {
     cache::do_not_store();
-    if frame.is_none_or(Frame::is_over) { Ok(()) } else { Err(refuse("what comes before is not over")) }
+    if frame.is_none_or(Frame::is_over) {
+        Ok(())
+    } else {
+        Err(refuse("what comes before is not over"))
+    }
 }

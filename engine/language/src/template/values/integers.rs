@@ -1,4 +1,5 @@
-//! Integers of any size, as in Python. MiniJinja's own integers hold 128 bits; larger ones are objects.
+//! Integers of any size, as in Python. MiniJinja's own integers hold 128 bits; larger ones are
+//! objects.
 
 use super::errors::refuse;
 use super::unicode;
@@ -66,22 +67,28 @@ pub(crate) fn is_number(value: &JinjaValue) -> bool {
 pub(crate) fn from_jinja(value: &JinjaValue) -> Option<BigInt> {
     match value.kind() {
         ValueKind::Bool => Some(u8::from(value.is_true()).into()),
-        ValueKind::Number if value.is_integer() => {
-            i128::try_from(value.clone()).map(BigInt::from).or_else(|_| u128::try_from(value.clone()).map(BigInt::from)).ok()
-        }
+        ValueKind::Number if value.is_integer() => i128::try_from(value.clone())
+            .map(BigInt::from)
+            .or_else(|_| u128::try_from(value.clone()).map(BigInt::from))
+            .ok(),
         _ => as_big(value).cloned(),
     }
 }
 
-/// Converts an integer to the smallest representation that holds it, so that equal integers have the same one.
+/// Converts an integer to the smallest representation that holds it, so that equal integers have
+/// the same one.
 pub(crate) fn to_jinja(integer: BigInt) -> Result<JinjaValue, Error> {
     let native = (integer.to_i64().map(JinjaValue::from))
         .or_else(|| integer.to_i128().map(JinjaValue::from))
         .or_else(|| integer.to_u128().map(JinjaValue::from));
-    native.map_or_else(|| within_limit(integer).map(|big| JinjaValue::from_object(BigInteger(big))), Ok)
+    native.map_or_else(
+        || within_limit(integer).map(|big| JinjaValue::from_object(BigInteger(big))),
+        Ok,
+    )
 }
 
-/// Returns data that is an integer or a boolean as an integer. A string is not an integer, even if it consists of digits.
+/// Returns data that is an integer or a boolean as an integer. A string is not an integer, even if
+/// it consists of digits.
 pub(crate) fn from_data(value: &Value) -> Option<BigInt> {
     match value {
         Value::Int(small) => Some((*small).into()),
@@ -105,16 +112,22 @@ pub(crate) fn from_float(float: f64) -> Option<BigInt> {
 
 /// Converts an integer to the nearest float.
 pub(crate) fn to_float(integer: &BigInt) -> Result<f64, Error> {
-    integer.to_f64().filter(|float| float.is_finite()).ok_or_else(|| refuse("int too large to convert to float"))
+    integer
+        .to_f64()
+        .filter(|float| float.is_finite())
+        .ok_or_else(|| refuse("int too large to convert to float"))
 }
 
-/// Returns the float nearest to `x / y`. Converting the operands first would round twice, and overflow for large ones.
+/// Returns the float nearest to `x / y`. Converting the operands first would round twice, and
+/// overflow for large ones.
 pub(crate) fn quotient(x: &BigInt, y: &BigInt) -> Result<f64, Error> {
-    // Scaled to 64 bits, of which the last is set if the division has a remainder, the quotient rounds as the exact one does.
+    // Scaled to 64 bits, of which the last is set if the division has a remainder, the quotient
+    // rounds as the exact one does.
     let shift = 64 + y.bits().cast_signed() - x.bits().cast_signed();
     let (scaled, remainder) = (x.abs() << shift.max(0)).div_rem(&(y.abs() << (-shift).max(0)));
     let scaled = to_float(&(scaled | BigInt::from(u8::from(!remainder.is_zero()))))?;
-    // In two steps, since the whole factor may be outside the range of floats while the result is not.
+    // In two steps, since the whole factor may be outside the range of floats while the result is
+    // not.
     let exponent = i32::try_from(-shift).map_err(|_| too_large())?;
     let magnitude = scaled * 2f64.powi(exponent / 2) * 2f64.powi(exponent - exponent / 2);
     if magnitude.is_infinite() {
@@ -123,8 +136,8 @@ pub(crate) fn quotient(x: &BigInt, y: &BigInt) -> Result<f64, Error> {
     Ok(if x.is_negative() == y.is_negative() { magnitude } else { -magnitude })
 }
 
-/// Splits text as Python's `int(text, base)` does into its sign, its digits without underscores, and their base. Base 0 is chosen by the
-/// prefix.
+/// Splits text as Python's `int(text, base)` does into its sign, its digits without underscores,
+/// and their base. Base 0 is chosen by the prefix.
 fn split_literal(text: &str, base: u32) -> Option<(bool, String, u32)> {
     let text = text.trim();
     let unsigned = text.strip_prefix(['+', '-']).unwrap_or(text);
@@ -138,19 +151,27 @@ fn split_literal(text: &str, base: u32) -> Option<(bool, String, u32)> {
         Some(base) => (unsigned[2..].strip_prefix('_').unwrap_or(&unsigned[2..]), base),
         None => (unsigned, if base == 0 { 10 } else { base }),
     };
-    let is_group = |group: &str| !group.is_empty() && group.chars().all(|digit| digit.is_digit(base));
-    ((2..=36).contains(&base) && digits.split('_').all(is_group)).then(|| (text.starts_with('-'), digits.replace('_', ""), base))
+    let is_group =
+        |group: &str| !group.is_empty() && group.chars().all(|digit| digit.is_digit(base));
+    ((2..=36).contains(&base) && digits.split('_').all(is_group))
+        .then(|| (text.starts_with('-'), digits.replace('_', ""), base))
 }
 
-/// Parses text as Python's `int(text, base)` does. Returns `Ok(None)` if it is not an integer, and an error if it is too large.
+/// Parses text as Python's `int(text, base)` does. Returns `Ok(None)` if it is not an integer, and
+/// an error if it is too large.
 pub(crate) fn try_parse(text: &str, base: u32) -> Result<Option<BigInt>, Error> {
-    let Some((is_negative, digits, base)) = split_literal(&unicode::ascii_digits(text), base) else { return Ok(None) };
+    let Some((is_negative, digits, base)) = split_literal(&unicode::ascii_digits(text), base)
+    else {
+        return Ok(None);
+    };
     // Parsing takes quadratic time, and each digit holds at least one bit.
     if digits.trim_start_matches('0').len() as u64 > MAX_BITS {
         return Err(too_large());
     }
     let magnitude = BigInt::parse_bytes(digits.as_bytes(), base);
-    magnitude.map(|magnitude| within_limit(if is_negative { -magnitude } else { magnitude })).transpose()
+    magnitude
+        .map(|magnitude| within_limit(if is_negative { -magnitude } else { magnitude }))
+        .transpose()
 }
 
 /// Like `try_parse`, for callers that keep an oversized integer as a string.

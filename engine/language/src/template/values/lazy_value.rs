@@ -36,7 +36,10 @@ impl LazyValue {
     pub(crate) fn known_data(&self) -> Option<Value> {
         match self {
             LazyValue::Data(value) => Some(value.clone()),
-            LazyValue::Source(node, _) => node.as_str().filter(|text| !text.contains("{{") && !text.contains("{%")).map(Value::str),
+            LazyValue::Source(node, _) => node
+                .as_str()
+                .filter(|text| !text.contains("{{") && !text.contains("{%"))
+                .map(Value::str),
             LazyValue::Ready(value) => value.as_str().map(Value::str),
             LazyValue::Secret(inner) | LazyValue::Encrypted(_, inner) => inner.known_data(),
             LazyValue::Undefined(_) | LazyValue::Failed(_) => None,
@@ -56,16 +59,23 @@ impl LazyValue {
     /// identifies it in messages.
     pub(crate) fn resolve(&self, name: Option<&str>) -> LazyValue {
         match self {
-            LazyValue::Data(Value::List(l)) => {
-                LazyValue::Ready(JinjaValue::from_object(List::new(l.iter().cloned().map(LazyValue::Data).collect())))
-            }
+            LazyValue::Data(Value::List(l)) => LazyValue::Ready(JinjaValue::from_object(
+                List::new(l.iter().cloned().map(LazyValue::Data).collect()),
+            )),
             LazyValue::Data(Value::Map(m)) => {
-                let entries = m.iter().map(|(k, v)| (convert::to_jinja(k.clone()), LazyValue::Data(v.clone()))).collect();
+                let entries = m
+                    .iter()
+                    .map(|(k, v)| (convert::to_jinja(k.clone()), LazyValue::Data(v.clone())))
+                    .collect();
                 LazyValue::Ready(JinjaValue::from_object(Dict::new(entries, name)))
             }
             LazyValue::Data(Value::Secret(v)) => {
-                let secret = LazyValue::Secret(Box::new(LazyValue::Data(v.reveal().clone()).resolve(name)));
-                v.sealed().map_or_else(|| secret.clone(), |text| LazyValue::Encrypted(text.clone(), Box::new(secret.clone())))
+                let secret =
+                    LazyValue::Secret(Box::new(LazyValue::Data(v.reveal().clone()).resolve(name)));
+                v.sealed().map_or_else(
+                    || secret.clone(),
+                    |text| LazyValue::Encrypted(text.clone(), Box::new(secret.clone())),
+                )
             }
             LazyValue::Source(node, frame) => resolve_node(node, frame, name),
             other => other.clone(),
@@ -82,10 +92,14 @@ impl LazyValue {
                 taint::used_secret(inner);
                 inner.value()
             }
-            LazyValue::Encrypted(text, _) if taint::keeps_encrypted() => JinjaValue::from(text.as_ref()),
+            LazyValue::Encrypted(text, _) if taint::keeps_encrypted() => {
+                JinjaValue::from(text.as_ref())
+            }
             LazyValue::Encrypted(_, inner) => inner.value(),
             LazyValue::Source(..) => self.resolve(None).value(),
-            LazyValue::Undefined(cause) | LazyValue::Failed(cause) => JinjaValue::from(from_diagnostic(cause.as_ref().clone())),
+            LazyValue::Undefined(cause) | LazyValue::Failed(cause) => {
+                JinjaValue::from(from_diagnostic(cause.as_ref().clone()))
+            }
         }
     }
 
@@ -98,16 +112,23 @@ impl LazyValue {
             LazyValue::Secret(inner) => Ok(inner.data()?.into_secret()),
             LazyValue::Encrypted(text, inner) => Ok(inner.data()?.into_sealed(text.clone())),
             LazyValue::Source(..) => self.resolve(None).data(),
-            LazyValue::Undefined(cause) | LazyValue::Failed(cause) => Err(from_diagnostic(cause.as_ref().clone())),
+            LazyValue::Undefined(cause) | LazyValue::Failed(cause) => {
+                Err(from_diagnostic(cause.as_ref().clone()))
+            }
         }
     }
 }
 
-/// Resolves a YAML node by one level: renders a template, decrypts a vaulted value, or makes a container whose entries stay lazy.
+/// Resolves a YAML node by one level: renders a template, decrypts a vaulted value, or makes a
+/// container whose entries stay lazy.
 fn resolve_node(node: &Node, frame: &Arc<Frame>, name: Option<&str>) -> LazyValue {
     match node.data() {
         Data::Str(text) if syntax::is_template(text) => match render_variable(text, node, frame) {
-            slot @ (LazyValue::Ready(_) | LazyValue::Data(_)) if node.place().source.is_secret() => LazyValue::Secret(Box::new(slot)),
+            slot @ (LazyValue::Ready(_) | LazyValue::Data(_))
+                if node.place().source.is_secret() =>
+            {
+                LazyValue::Secret(Box::new(slot))
+            }
             slot => slot,
         },
         Data::List(items) => {
@@ -118,8 +139,13 @@ fn resolve_node(node: &Node, frame: &Arc<Frame>, name: Option<&str>) -> LazyValu
             Ok(entries) => LazyValue::Ready(JinjaValue::from_object(Dict::new(entries, name))),
             Err(unknown_or_failed) => unknown_or_failed,
         },
-        Data::Unsafe(inner) => LazyValue::Data(node_values::with_secrecy(node_values::plain(inner), node, frame)).resolve(name),
-        Data::Exact(text) if !node.place().source.is_secret() => LazyValue::Ready(datetime::exact(text)),
+        Data::Unsafe(inner) => {
+            LazyValue::Data(node_values::with_secrecy(node_values::plain(inner), node, frame))
+                .resolve(name)
+        }
+        Data::Exact(text) if !node.place().source.is_secret() => {
+            LazyValue::Ready(datetime::exact(text))
+        }
         Data::Vault(text) => {
             let opened = match node_values::decrypted(text, node, frame) {
                 Ok(value) => LazyValue::Data(value).resolve(name),
@@ -127,16 +153,22 @@ fn resolve_node(node: &Node, frame: &Arc<Frame>, name: Option<&str>) -> LazyValu
             };
             LazyValue::Encrypted(text.clone(), Box::new(opened))
         }
-        _ => LazyValue::Data(node_values::with_secrecy(node_values::plain(node), node, frame)).resolve(name),
+        _ => LazyValue::Data(node_values::with_secrecy(node_values::plain(node), node, frame))
+            .resolve(name),
     }
 }
 
-/// Renders a mapping's keys and pairs them with unrendered values. The error is the first key that is unknown, secret, undefined or failed.
-fn lazy_entries(pairs: &[(Node, Node)], frame: &Arc<Frame>) -> Result<IndexMap<JinjaValue, LazyValue>, LazyValue> {
+/// Renders a mapping's keys and pairs them with unrendered values. The error is the first key that
+/// is unknown, secret, undefined or failed.
+fn lazy_entries(
+    pairs: &[(Node, Node)],
+    frame: &Arc<Frame>,
+) -> Result<IndexMap<JinjaValue, LazyValue>, LazyValue> {
     let mut entries = IndexMap::with_capacity(pairs.len());
     for (key, value) in pairs {
         let key = match key.data() {
-            Data::Str(text) if syntax::is_template(text) => match render_variable(text, key, frame) {
+            Data::Str(text) if syntax::is_template(text) => match render_variable(text, key, frame)
+            {
                 LazyValue::Ready(key) => key,
                 other => return Err(other),
             },
@@ -147,7 +179,8 @@ fn lazy_entries(pairs: &[(Node, Node)], frame: &Arc<Frame>) -> Result<IndexMap<J
     Ok(entries)
 }
 
-/// Renders a variable's template, and stores in the result whether it is unknown, secret, undefined or failed.
+/// Renders a variable's template, and stores in the result whether it is unknown, secret, undefined
+/// or failed.
 fn render_variable(text: &str, node: &Node, frame: &Arc<Frame>) -> LazyValue {
     let (result, touched) = taint::isolated(|| frame.engine().evaluate(text, node.place(), frame));
     let result = touched.redact(result, frame.engine().vault());

@@ -26,7 +26,10 @@ pub(crate) const STEPS: u64 = 200_000_000;
 /// The string is too long.
 pub(crate) fn text(bytes: usize) -> Result<(), Error> {
     match bytes > TEXT {
-        true => Err(refuse(format!("the text would be longer than {} MiB, the most that a template may make", TEXT >> 20))),
+        true => Err(refuse(format!(
+            "the text would be longer than {} MiB, the most that a template may make",
+            TEXT >> 20
+        ))),
         false => Ok(()),
     }
 }
@@ -37,7 +40,9 @@ pub(crate) fn text(bytes: usize) -> Result<(), Error> {
 /// The list is too long.
 pub(crate) fn items(count: usize) -> Result<(), Error> {
     match count > ITEMS {
-        true => Err(refuse(format!("the list would have more than {ITEMS} items, the most that a template may make"))),
+        true => Err(refuse(format!(
+            "the list would have more than {ITEMS} items, the most that a template may make"
+        ))),
         false => Ok(()),
     }
 }
@@ -68,7 +73,12 @@ pub(crate) fn repeated(once: &str, times: usize) -> Result<String, Error> {
 ///
 /// # Errors
 /// The result is too long.
-pub(crate) fn replaced(whole: &str, old: &str, new: &str, most: Option<usize>) -> Result<String, Error> {
+pub(crate) fn replaced(
+    whole: &str,
+    old: &str,
+    new: &str,
+    most: Option<usize>,
+) -> Result<String, Error> {
     if new.len() > old.len() {
         let found = whole.matches(old).take(most.unwrap_or(usize::MAX)).count();
         text(whole.len().saturating_add(found.saturating_mul(new.len() - old.len())))?;
@@ -119,10 +129,12 @@ pub(crate) fn rendered(template: &Template<'_, '_>, names: JinjaValue) -> Result
     let mut output = BoundedOutput::default();
     let result = template.render_captured_to(names, &mut output).map(|_| ());
     match result {
-        Err(_) if output.is_full => Err(text(usize::MAX).err().unwrap_or_else(|| ErrorKind::WriteFailure.into())),
-        Err(error) if error.kind() == ErrorKind::OutOfFuel => {
-            Err(refuse(format!("the template takes more than {STEPS} steps: does one of its loops never end?")))
+        Err(_) if output.is_full => {
+            Err(text(usize::MAX).err().unwrap_or_else(|| ErrorKind::WriteFailure.into()))
         }
+        Err(error) if error.kind() == ErrorKind::OutOfFuel => Err(refuse(format!(
+            "the template takes more than {STEPS} steps: does one of its loops never end?"
+        ))),
         Err(error) => Err(error),
         Ok(()) => String::from_utf8(output.printed).map_err(|_| ErrorKind::WriteFailure.into()),
     }
@@ -140,7 +152,11 @@ mod tests {
         let long = "x".repeat(1 << 20);
         assert!(replaced(&long, "x", &"y".repeat(1000), None).is_err());
         assert!(replaced(&long, "x", &"y".repeat(1000), Some(2)).is_ok());
-        assert!(repeated(&long, 129).is_err() && repeated(&long, 2).is_ok() && repeated("ab", usize::MAX).is_err());
+        assert!(
+            repeated(&long, 129).is_err()
+                && repeated(&long, 2).is_ok()
+                && repeated("ab", usize::MAX).is_err()
+        );
         assert!(joined(&vec![String::new(); 1000], &long).is_err());
     }
 }

@@ -7,7 +7,12 @@ use std::ops::Range;
 
 /// Returns the location of an error in the text that starts at `place`. For a file, `file` is the
 /// number of lines that precede the text. If `word` is given, that word is highlighted.
-pub(crate) fn locate(error: &Error, place: &Place, file: Option<usize>, word: Option<&str>) -> Place {
+pub(crate) fn locate(
+    error: &Error,
+    place: &Place,
+    file: Option<usize>,
+    word: Option<&str>,
+) -> Place {
     if let Some((path, text)) = error.name().and_then(template_name::file_of) {
         let line = u32::try_from(error.line().unwrap_or(1)).unwrap_or(1);
         let start = Place { source: Source::new(path, text), line: 1, column: 1, length: 0 };
@@ -16,11 +21,12 @@ pub(crate) fn locate(error: &Error, place: &Place, file: Option<usize>, word: Op
     if place.line == 0 {
         return place.clone();
     }
-    locate_word(error, place, file.unwrap_or(0), word).unwrap_or_else(|| locate_line(error, place, file))
+    locate_word(error, place, file.unwrap_or(0), word)
+        .unwrap_or_else(|| locate_line(error, place, file))
 }
 
-/// Locates `word`, or the subject of the failed expression, in the user's source. It finds the same occurrence as in the rewritten
-/// template, which has the same words in the same order.
+/// Locates `word`, or the subject of the failed expression, in the user's source. It finds the same
+/// occurrence as in the rewritten template, which has the same words in the same order.
 fn locate_word(error: &Error, start: &Place, before: usize, word: Option<&str>) -> Option<Place> {
     let text = error.template_source()?;
     let range = error.range()?;
@@ -39,7 +45,10 @@ fn locate_word(error: &Error, start: &Place, before: usize, word: Option<&str>) 
     for number in first..first + lines {
         let line = start.source.line(number)?;
         let skipped = match number == start.line {
-            true => line.char_indices().nth(start.column.saturating_sub(1) as usize).map_or(line.len(), |(i, _)| i),
+            true => line
+                .char_indices()
+                .nth(start.column.saturating_sub(1) as usize)
+                .map_or(line.len(), |(i, _)| i),
             false => 0,
         };
         for found in words(line, word).filter(|w| w.start >= skipped) {
@@ -58,8 +67,12 @@ fn locate_word(error: &Error, start: &Place, before: usize, word: Option<&str>) 
 fn subject(expression: &str) -> Option<&str> {
     let names = |text: &'_ str| -> Option<Range<usize>> {
         let mut at = 0;
-        while let Some(start) = text[at..].find(|c: char| c.is_alphabetic() || c == '_').map(|i| i + at) {
-            let end = text[start..].find(|c: char| !c.is_alphanumeric() && c != '_').map_or(text.len(), |i| i + start);
+        while let Some(start) =
+            text[at..].find(|c: char| c.is_alphabetic() || c == '_').map(|i| i + at)
+        {
+            let end = text[start..]
+                .find(|c: char| !c.is_alphanumeric() && c != '_')
+                .map_or(text.len(), |i| i + start);
             if !rewrite::is_own(&text[start..end]) {
                 return Some(start..end);
             }
@@ -74,9 +87,9 @@ fn subject(expression: &str) -> Option<&str> {
 /// Returns the byte ranges at which `word` occurs as a whole word.
 fn words<'t>(text: &'t str, word: &'t str) -> impl Iterator<Item = Range<usize>> + 't {
     let inside = |c: char| c.is_alphanumeric() || c == '_';
-    text.match_indices(word)
-        .map(move |(i, _)| i..i + word.len())
-        .filter(move |r| !word.is_empty() && !text[..r.start].ends_with(inside) && !text[r.end..].starts_with(inside))
+    text.match_indices(word).map(move |(i, _)| i..i + word.len()).filter(move |r| {
+        !word.is_empty() && !text[..r.start].ends_with(inside) && !text[r.end..].starts_with(inside)
+    })
 }
 
 /// Locates an error by line only, if no word can be highlighted.

@@ -19,16 +19,21 @@ pub(crate) fn plain(node: &Node) -> Value {
         Data::Str(s) | Data::Vault(s) => Value::Str(s.clone()),
         Data::Exact(s) => {
             let (exact, text) = (datetime::exact(s), || Value::Str(s.clone()));
-            datetime::of(&exact).map(Temporal::to_data).or_else(|| Value::integer(&exact.to_string())).unwrap_or_else(text)
+            datetime::of(&exact)
+                .map(Temporal::to_data)
+                .or_else(|| Value::integer(&exact.to_string()))
+                .unwrap_or_else(text)
         }
         Data::Unsafe(inner) => plain(inner),
         Data::List(items) => Value::list(items.iter().map(plain)),
-        Data::Map(pairs) => Value::Map(Arc::new(pairs.iter().map(|(k, v)| (plain(k), plain(v))).collect())),
+        Data::Map(pairs) => {
+            Value::Map(Arc::new(pairs.iter().map(|(k, v)| (plain(k), plain(v))).collect()))
+        }
     }
 }
 
-/// Marks a value as secret if its node comes from an encrypted file, unless it is a boolean or null. A string is also remembered for
-/// redaction.
+/// Marks a value as secret if its node comes from an encrypted file, unless it is a boolean or
+/// null. A string is also remembered for redaction.
 pub(crate) fn with_secrecy(value: Value, node: &Node, frame: &Frame) -> Value {
     if !node.place().source.is_secret() || matches!(value, Value::Null | Value::Bool(_)) {
         return value;
@@ -44,7 +49,8 @@ pub(crate) fn decrypted(text: &str, node: &Node, frame: &Frame) -> Result<Value>
     Ok(Value::Str(frame.engine().vault().text(text, node.place())?).into_sealed(text.into()))
 }
 
-/// Returns a scalar node's value if it needs no rendering; `None` for templates, containers and anything encrypted.
+/// Returns a scalar node's value if it needs no rendering; `None` for templates, containers and
+/// anything encrypted.
 pub(crate) fn constant(node: &Node) -> Option<Value> {
     let is_constant = match node.data() {
         Data::Str(text) => !is_template(text),

@@ -23,18 +23,21 @@ pub(crate) fn tuple(items: impl IntoIterator<Item = JinjaValue>) -> JinjaValue {
     JinjaValue::from(Tuple::from(items.into_iter().collect::<Vec<_>>()))
 }
 
-/// Returns the items of a list, the keys of a dictionary, the characters of a string, or the numbers in bytes. An undefined item is
-/// returned as such: it is an error only if it is used.
+/// Returns the items of a list, the keys of a dictionary, the characters of a string, or the
+/// numbers in bytes. An undefined item is returned as such: it is an error only if it is used.
 pub(crate) fn items(value: &JinjaValue) -> Result<Vec<JinjaValue>, Error> {
     if matches!(value.kind(), ValueKind::Invalid | ValueKind::Bool | ValueKind::Number) {
-        // Fails with Python's message, or with the error that the value carries. `try_iter` would give its own.
+        // Fails with Python's message, or with the error that the value carries. `try_iter` would
+        // give its own.
         super::convert::list_of(&argument(value)?)?;
     }
     if let Some(bytes) = as_bytes(value) {
         return Ok(bytes.iter().map(|byte| JinjaValue::from(*byte)).collect());
     }
     if let Some(list) = value.downcast_object_ref::<List>() {
-        let checked = |item: JinjaValue| if item.kind() == ValueKind::Invalid { argument(&item).map(|_| item) } else { Ok(item) };
+        let checked = |item: JinjaValue| {
+            if item.kind() == ValueKind::Invalid { argument(&item).map(|_| item) } else { Ok(item) }
+        };
         return (0..).map_while(|index| list.item_or_undefined(index)).map(checked).collect();
     }
     value.try_iter()?.checked().collect()
@@ -44,7 +47,13 @@ pub(crate) fn items(value: &JinjaValue) -> Result<Vec<JinjaValue>, Error> {
 pub(crate) fn searchable(value: JinjaValue) -> JinjaValue {
     match value.downcast_object_ref::<List>() {
         Some(list) if list.has_undefined_item() => {
-            let strict = |item: JinjaValue| if item.is_undefined() { Error::from(ErrorKind::UndefinedError).into() } else { item };
+            let strict = |item: JinjaValue| {
+                if item.is_undefined() {
+                    Error::from(ErrorKind::UndefinedError).into()
+                } else {
+                    item
+                }
+            };
             list.items().into_iter().map(strict).collect()
         }
         _ => value,
@@ -64,7 +73,8 @@ pub(crate) fn bound(value: Option<&JinjaValue>) -> Result<Option<i64>, Error> {
     Ok(integer.to_i64().or(Some(if integer.is_negative() { i64::MIN } else { i64::MAX })))
 }
 
-/// Converts an index, which counts from the end if it is negative, to a position. The position may be beyond the end.
+/// Converts an index, which counts from the end if it is negative, to a position. The position may
+/// be beyond the end.
 pub(crate) fn from_start(index: i64, length: usize) -> usize {
     let distance = usize::try_from(index.unsigned_abs()).unwrap_or(usize::MAX);
     if index < 0 { length.saturating_sub(distance) } else { distance }
@@ -78,14 +88,17 @@ fn select<T: Clone>(items: &[T], start: Option<i64>, stop: Option<i64>, step: i6
         let range = start.map_or(0, position)..stop.map_or(length, position);
         return items.get(range).unwrap_or_default().iter().step_by(stride).cloned().collect();
     }
-    let after = |index: i64| if index == -1 { length } else { from_start(index.saturating_add(1), length).min(length) };
+    let after = |index: i64| {
+        if index == -1 { length } else { from_start(index.saturating_add(1), length).min(length) }
+    };
     let range = stop.map_or(0, after)..start.map_or(length, after);
     items.get(range).unwrap_or_default().iter().rev().step_by(stride).cloned().collect()
 }
 
 /// Implements `value[start:stop:step]`.
 pub(crate) fn slice(value: &JinjaValue, bounds: &[JinjaValue]) -> Result<JinjaValue, Error> {
-    let (start, stop, step) = (bound(bounds.first())?, bound(bounds.get(1))?, bound(bounds.get(2))?.unwrap_or(1));
+    let (start, stop, step) =
+        (bound(bounds.first())?, bound(bounds.get(1))?, bound(bounds.get(2))?.unwrap_or(1));
     if step == 0 {
         return Err(refuse("the step of a slice cannot be zero"));
     }
@@ -93,7 +106,12 @@ pub(crate) fn slice(value: &JinjaValue, bounds: &[JinjaValue]) -> Result<JinjaVa
         return Ok(JinjaValue::from_object(List::new(select(&list.slots(), start, stop, step))));
     }
     if let Some(text) = as_string(value) {
-        return Ok(JinjaValue::from(String::from_iter(select(&Vec::from_iter(text.chars()), start, stop, step))));
+        return Ok(JinjaValue::from(String::from_iter(select(
+            &Vec::from_iter(text.chars()),
+            start,
+            stop,
+            step,
+        ))));
     }
     if let Some(bytes) = as_bytes(value) {
         return Ok(JinjaValue::from_bytes(select(bytes, start, stop, step)));
@@ -114,12 +132,18 @@ pub(crate) fn index(items: &[JinjaValue], call: &Call) -> Result<JinjaValue, Err
     let start = bound(call.positions.get(1))?.map_or(0, position);
     let end = bound(call.positions.get(2))?.map_or(items.len(), position);
     let found = comparison::position(items.get(start..end).unwrap_or_default(), wanted)?;
-    found.map(|found| JinjaValue::from(start + found)).ok_or_else(|| refuse(format!("{wanted:?} is not in the list")))
+    found
+        .map(|found| JinjaValue::from(start + found))
+        .ok_or_else(|| refuse(format!("{wanted:?} is not in the list")))
 }
 
 /// Implements `count` of lists and tuples.
 pub(crate) fn count(items: &[JinjaValue], call: &Call) -> Result<JinjaValue, Error> {
     call.at_most(1, &[])?;
     let wanted = call.required(0, "value")?;
-    items.iter().map(|item| comparison::equal(item, wanted).map(usize::from)).sum::<Result<usize, _>>().map(JinjaValue::from)
+    items
+        .iter()
+        .map(|item| comparison::equal(item, wanted).map(usize::from))
+        .sum::<Result<usize, _>>()
+        .map(JinjaValue::from)
 }

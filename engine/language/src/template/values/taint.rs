@@ -53,9 +53,16 @@ impl Taint {
     /// Returns the result, redacting the secrets that were used from its error. The vault also
     /// records them, so that they are recognised elsewhere.
     pub(crate) fn redact<T>(&self, result: Result<T>, vault: &Vault) -> Result<T> {
-        self.given.iter().filter_map(LazyValue::known_data).for_each(|value| vault.remember_used(&value));
+        self.given
+            .iter()
+            .filter_map(LazyValue::known_data)
+            .for_each(|value| vault.remember_used(&value));
         let cover = |error: Box<Diagnostic>| {
-            let values: Vec<_> = self.given.iter().filter_map(|slot| Some(slot.data().ok()?.into_secret())).collect();
+            let values: Vec<_> = self
+                .given
+                .iter()
+                .filter_map(|slot| Some(slot.data().ok()?.into_secret()))
+                .collect();
             Box::new(Redaction::of(&values, vault).diagnostic(*error))
         };
         if self.secret { result.map_err(cover) } else { result }
@@ -82,7 +89,8 @@ pub(crate) fn used_secret(slot: &LazyValue) {
     });
 }
 
-/// Marks the running computation as depending on `what`, which is unknown until apply, and returns the error that stops it.
+/// Marks the running computation as depending on `what`, which is unknown until apply, and returns
+/// the error that stops it.
 pub(crate) fn unknown(what: &str) -> Error {
     TAINT.with_borrow_mut(|t| {
         t.unknown.insert(what.to_owned());
@@ -90,8 +98,8 @@ pub(crate) fn unknown(what: &str) -> Error {
     Error::new(ErrorKind::InvalidOperation, "known only after apply")
 }
 
-/// Marks the running computation as unknown, and returns a stand-in: an error value, a `Gap` in partial rendering, or an `UnknownValue`
-/// inside `is defined`.
+/// Marks the running computation as unknown, and returns a stand-in: an error value, a `Gap` in
+/// partial rendering, or an `UnknownValue` inside `is defined`.
 pub(crate) fn unknown_value(what: &str) -> JinjaValue {
     let error = unknown(what);
     match DEFINED_TESTS.get() {
@@ -116,7 +124,8 @@ pub(crate) fn restore(taint: Taint) {
     TAINT.set(taint);
 }
 
-/// Sets whether unknown values become placeholders or stop the computation, and returns the previous setting.
+/// Sets whether unknown values become placeholders or stop the computation, and returns the
+/// previous setting.
 pub(crate) fn allow_gaps(wanted: bool) -> bool {
     ALLOWS_GAPS.replace(wanted)
 }
@@ -142,26 +151,35 @@ pub(crate) fn take_since(before: Taint) -> Touched {
     }
 }
 
-/// Restores the taint from before [`begin`], dropping the unknown values used since but keeping the secrets.
+/// Restores the taint from before [`begin`], dropping the unknown values used since but keeping the
+/// secrets.
 pub(crate) fn forget_unknown_since(before: Taint) {
     let since = TAINT.replace(before);
     TAINT.with_borrow_mut(|now| {
         now.secret |= since.secret;
-        now.given.extend(since.given.into_iter().take(MAX_RECORDED_SECRETS.saturating_sub(now.given.len())));
+        now.given.extend(
+            since.given.into_iter().take(MAX_RECORDED_SECRETS.saturating_sub(now.given.len())),
+        );
     });
 }
 
-/// Marks the running computation as unknown, and returns a stand-in for a variable that may not even be defined, so that `is defined` is
-/// unknown too.
+/// Marks the running computation as unknown, and returns a stand-in for a variable that may not
+/// even be defined, so that `is defined` is unknown too.
 pub(crate) fn unknown_name(what: &str) -> JinjaValue {
     let error = unknown(what);
     let leaves_gap = DEFINED_TESTS.get() == 0 && ALLOWS_GAPS.get();
-    if leaves_gap { JinjaValue::from_object(undefined::Gap { secret: false }) } else { JinjaValue::from(error) }
+    if leaves_gap {
+        JinjaValue::from_object(undefined::Gap { secret: false })
+    } else {
+        JinjaValue::from(error)
+    }
 }
 
-/// Runs `f` with a clean taint and default modes, and returns its result with the unknown values and secrets that it used.
+/// Runs `f` with a clean taint and default modes, and returns its result with the unknown values
+/// and secrets that it used.
 pub(crate) fn isolated<T>(f: impl FnOnce() -> T) -> (T, Taint) {
-    let (outer, looks, seals) = (TAINT.take(), DEFINED_TESTS.replace(0), KEEPS_ENCRYPTED.replace(false));
+    let (outer, looks, seals) =
+        (TAINT.take(), DEFINED_TESTS.replace(0), KEEPS_ENCRYPTED.replace(false));
     let sketches = ALLOWS_GAPS.replace(false);
     let result = f();
     ALLOWS_GAPS.set(sketches);
@@ -194,5 +212,9 @@ pub(crate) fn leave_defined_test() {
 /// Fails if the current computation has used a value that is unknown until apply. This stops a side
 /// effect (`what`) from acting on that value.
 pub(crate) fn known_only(what: &str) -> std::result::Result<(), Error> {
-    if is_unknown() { Err(refuse(format!("{what} depends on a value known only after apply"))) } else { Ok(()) }
+    if is_unknown() {
+        Err(refuse(format!("{what} depends on a value known only after apply")))
+    } else {
+        Ok(())
+    }
 }

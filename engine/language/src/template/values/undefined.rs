@@ -19,7 +19,11 @@ impl ChainableUndefined {
     /// Wraps an undefined value so that its attributes and calls are also undefined. Other values
     /// are unchanged.
     pub(crate) fn begin(value: JinjaValue) -> JinjaValue {
-        if value.is_undefined() { JinjaValue::from_object(ChainableUndefined(errors::latest())) } else { value }
+        if value.is_undefined() {
+            JinjaValue::from_object(ChainableUndefined(errors::latest()))
+        } else {
+            value
+        }
     }
 
     /// Converts any kind of undefined value back to plain undefined. Other values are unchanged.
@@ -36,7 +40,8 @@ impl ChainableUndefined {
         JinjaValue::UNDEFINED
     }
 
-    /// Returns the undefined error for using this value, and records the name that was missing for its message.
+    /// Returns the undefined error for using this value, and records the name that was missing for
+    /// its message.
     pub(crate) fn used(&self) -> Error {
         self.0.iter().cloned().for_each(errors::record);
         Error::from(ErrorKind::UndefinedError)
@@ -64,10 +69,19 @@ impl Object for ChainableUndefined {
     fn get_value(self: &Arc<Self>, _: &JinjaValue) -> Option<JinjaValue> {
         Some(JinjaValue::from_dyn_object(self.clone()))
     }
-    fn call(self: &Arc<Self>, _: &mut State<'_, '_>, _: &[JinjaValue]) -> Result<JinjaValue, Error> {
+    fn call(
+        self: &Arc<Self>,
+        _: &mut State<'_, '_>,
+        _: &[JinjaValue],
+    ) -> Result<JinjaValue, Error> {
         Ok(JinjaValue::from_dyn_object(self.clone()))
     }
-    fn call_method(self: &Arc<Self>, _: &mut State<'_, '_>, _: &str, _: &[JinjaValue]) -> Result<JinjaValue, Error> {
+    fn call_method(
+        self: &Arc<Self>,
+        _: &mut State<'_, '_>,
+        _: &str,
+        _: &[JinjaValue],
+    ) -> Result<JinjaValue, Error> {
         Ok(JinjaValue::from_dyn_object(self.clone()))
     }
     fn is_true(self: &Arc<Self>) -> bool {
@@ -109,10 +123,19 @@ impl Object for Gap {
     fn get_value(self: &Arc<Self>, _: &JinjaValue) -> Option<JinjaValue> {
         Some(JinjaValue::from_dyn_object(self.clone()))
     }
-    fn call(self: &Arc<Self>, _: &mut State<'_, '_>, _: &[JinjaValue]) -> Result<JinjaValue, Error> {
+    fn call(
+        self: &Arc<Self>,
+        _: &mut State<'_, '_>,
+        _: &[JinjaValue],
+    ) -> Result<JinjaValue, Error> {
         Ok(JinjaValue::from_dyn_object(self.clone()))
     }
-    fn call_method(self: &Arc<Self>, _: &mut State<'_, '_>, _: &str, _: &[JinjaValue]) -> Result<JinjaValue, Error> {
+    fn call_method(
+        self: &Arc<Self>,
+        _: &mut State<'_, '_>,
+        _: &str,
+        _: &[JinjaValue],
+    ) -> Result<JinjaValue, Error> {
         Ok(JinjaValue::from_dyn_object(self.clone()))
     }
     fn render(self: &Arc<Self>, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -135,6 +158,8 @@ impl Object for UnknownValue {
 
 /// Returns the first `Gap` placeholder among a call's value and arguments, if there is one.
 pub(crate) fn gap(call: &Call) -> Option<JinjaValue> {
-    let all = std::iter::once(&call.value).chain(&call.positions).chain(call.named.iter().map(|(_, value)| value));
+    let all = std::iter::once(&call.value)
+        .chain(&call.positions)
+        .chain(call.named.iter().map(|(_, value)| value));
     all.into_iter().find(|value| value.downcast_object_ref::<Gap>().is_some()).cloned()
 }

@@ -24,10 +24,13 @@ static TITLECASE: Class = class!(r"\p{Lt}");
 static DECIMAL: Class = class!(r"\p{Nd}");
 /// Superscripts, subscripts and enclosed digits.
 static OTHER_DIGIT: Class = class!("[²³¹⁰⁴-⁹₀-₉①-⑨⑴-⑼⒈-⒐⓪⓵-⓽⓿❶-❾➀-➈➊-➒]");
-static IDENTIFIER: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"\A[_\p{XID_Start}]\p{XID_Continue}*\z").expect("the pattern is valid"));
+static IDENTIFIER: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r"\A[_\p{XID_Start}]\p{XID_Continue}*\z").expect("the pattern is valid")
+});
 
 /// The digraph letters, each in upper, title and lower case.
-const DIGRAPHS: [[char; 3]; 4] = [['Ǆ', 'ǅ', 'ǆ'], ['Ǉ', 'ǈ', 'ǉ'], ['Ǌ', 'ǋ', 'ǌ'], ['Ǳ', 'ǲ', 'ǳ']];
+const DIGRAPHS: [[char; 3]; 4] =
+    [['Ǆ', 'ǅ', 'ǆ'], ['Ǉ', 'ǈ', 'ǉ'], ['Ǌ', 'ǋ', 'ǌ'], ['Ǳ', 'ǲ', 'ǳ']];
 
 pub(crate) fn is_space(c: char) -> bool {
     c.is_whitespace() || ('\x1c'..='\x1f').contains(&c)
@@ -66,7 +69,8 @@ pub(crate) fn is_printable(c: char) -> bool {
     if c.is_ascii() {
         return !c.is_ascii_control();
     }
-    // Rust escapes the same categories as Python, and also a combining mark unless it follows another character.
+    // Rust escapes the same categories as Python, and also a combining mark unless it follows
+    // another character.
     String::from_iter(['a', c]).escape_debug().count() == 2
 }
 
@@ -87,7 +91,8 @@ pub(crate) fn is_upper(text: &str) -> bool {
 }
 
 pub(crate) fn is_title(text: &str) -> bool {
-    let is_capitalized = |word: &str| word.chars().enumerate().all(|(index, c)| c.is_lowercase() == (index > 0));
+    let is_capitalized =
+        |word: &str| word.chars().enumerate().all(|(index, c)| c.is_lowercase() == (index > 0));
     text.contains(is_cased) && text.split(|c| !is_cased(c)).all(is_capitalized)
 }
 
@@ -100,7 +105,8 @@ fn push_titlecase(c: char, out: &mut String) {
     out.extend(upper.flat_map(char::to_lowercase));
 }
 
-/// Maps each character, which is given with its lower case. The lower case of a sigma depends on its neighbours.
+/// Maps each character, which is given with its lower case. The lower case of a sigma depends on
+/// its neighbours.
 fn map_case(text: &str, mut push: impl FnMut(char, &str, &mut String)) -> String {
     let lower = text.to_lowercase();
     let (mut rest, mut out) = (lower.as_str(), String::with_capacity(text.len()));
@@ -113,12 +119,21 @@ fn map_case(text: &str, mut push: impl FnMut(char, &str, &mut String)) -> String
 }
 
 pub(crate) fn capitalize(text: &str) -> String {
-    map_case(text, |c, lower, out| if out.is_empty() { push_titlecase(c, out) } else { out.push_str(lower) })
+    map_case(
+        text,
+        |c, lower, out| if out.is_empty() { push_titlecase(c, out) } else { out.push_str(lower) },
+    )
 }
 
 pub(crate) fn title(text: &str) -> String {
     let mut in_word = false;
-    map_case(text, |c, lower, out| if std::mem::replace(&mut in_word, is_cased(c)) { out.push_str(lower) } else { push_titlecase(c, out) })
+    map_case(text, |c, lower, out| {
+        if std::mem::replace(&mut in_word, is_cased(c)) {
+            out.push_str(lower)
+        } else {
+            push_titlecase(c, out)
+        }
+    })
 }
 
 pub(crate) fn swap_case(text: &str) -> String {
@@ -133,7 +148,11 @@ pub(crate) fn fold_case(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for c in text.chars().flat_map(char::to_lowercase) {
         // The upper case of the dotless i belongs to another letter.
-        if c == 'ı' { out.push(c) } else { out.extend(c.to_uppercase().flat_map(char::to_lowercase)) }
+        if c == 'ı' {
+            out.push(c)
+        } else {
+            out.extend(c.to_uppercase().flat_map(char::to_lowercase))
+        }
     }
     out
 }
@@ -142,7 +161,11 @@ pub(crate) fn fold_case(text: &str) -> String {
 pub(crate) fn ascii_digits(text: &str) -> String {
     let ascii = |c: char| {
         // Each script's digits are ten consecutive code points, starting with zero.
-        let before = (0..u32::from(c)).rev().map_while(char::from_u32).take_while(|c| is_decimal(*c)).count();
+        let before = (0..u32::from(c))
+            .rev()
+            .map_while(char::from_u32)
+            .take_while(|c| is_decimal(*c))
+            .count();
         char::from(b'0' + (before % 10) as u8)
     };
     text.chars().map(|c| if !c.is_ascii() && is_decimal(c) { ascii(c) } else { c }).collect()
@@ -150,7 +173,8 @@ pub(crate) fn ascii_digits(text: &str) -> String {
 
 /// Implements `str.splitlines`.
 pub(crate) fn split_lines(text: &str, keep_ends: bool) -> Vec<&str> {
-    let is_break = |c: char| matches!(c, '\n'..='\r' | '\x1c'..='\x1e' | '\u{85}' | '\u{2028}' | '\u{2029}');
+    let is_break =
+        |c: char| matches!(c, '\n'..='\r' | '\x1c'..='\x1e' | '\u{85}' | '\u{2028}' | '\u{2029}');
     let (mut lines, mut rest) = (Vec::new(), text);
     while let Some((at, found)) = rest.match_indices(is_break).next() {
         let end = at + if rest[at..].starts_with("\r\n") { 2 } else { found.len() };

@@ -58,7 +58,8 @@ impl<'a> Chain<'a> {
         Chain { around, profiles: Profiles::read(around), region: region.to_owned() }
     }
 
-    /// Resolves credentials by the AWS provider chain, then assumes the chosen role if there is one.
+    /// Resolves credentials by the AWS provider chain, then assumes the chosen role if there is
+    /// one.
     ///
     /// # Errors
     /// No credentials are found, or their source fails.
@@ -70,23 +71,38 @@ impl<'a> Chain<'a> {
         }
     }
 
-    /// Returns the profile to use: the chosen one, else `AWS_PROFILE` or `AWS_DEFAULT_PROFILE`, else `default`.
+    /// Returns the profile to use: the chosen one, else `AWS_PROFILE` or `AWS_DEFAULT_PROFILE`,
+    /// else `default`.
     pub fn profile<'b>(&'b self, chosen: &'b Chosen) -> &'b str {
-        chosen.profile.as_deref().or_else(|| self.around.first(&["AWS_PROFILE", "AWS_DEFAULT_PROFILE"])).unwrap_or("default")
+        chosen
+            .profile
+            .as_deref()
+            .or_else(|| self.around.first(&["AWS_PROFILE", "AWS_DEFAULT_PROFILE"]))
+            .unwrap_or("default")
     }
 
-    /// Returns the first credentials found in the options, the environment (unless a profile is chosen), the profile, a web identity, or
-    /// the container's or instance's role.
+    /// Returns the first credentials found in the options, the environment (unless a profile is
+    /// chosen), the profile, a web identity, or the container's or instance's role.
     fn base_credentials(&self, chosen: &Chosen) -> Result<Credentials> {
         if let Some((access_key, secret_key, token)) = &chosen.key {
             let source = "the options".into();
-            return Ok(Credentials { access_key: access_key.clone(), secret_key: secret_key.clone(), token: token.clone(), source });
+            return Ok(Credentials {
+                access_key: access_key.clone(),
+                secret_key: secret_key.clone(),
+                token: token.clone(),
+                source,
+            });
         }
         let profile = self.profile(chosen);
         if (chosen.profile.is_some() || profile != "default") && !self.profiles.has(profile) {
             let known = self.profiles.names().join(", ");
-            let failure = Failure::new(format!("AWS has no profile `{profile}` here")).hint("`aws configure list-profiles` lists them");
-            return Err(Box::new(if known.is_empty() { failure } else { failure.note(format!("there are: {known}")) }));
+            let failure = Failure::new(format!("AWS has no profile `{profile}` here"))
+                .hint("`aws configure list-profiles` lists them");
+            return Err(Box::new(if known.is_empty() {
+                failure
+            } else {
+                failure.note(format!("there are: {known}"))
+            }));
         }
         // An explicitly chosen profile takes precedence over environment variables.
         let of_variables = || if chosen.profile.is_none() { self.of_variables() } else { None };
@@ -96,8 +112,15 @@ impl<'a> Chain<'a> {
         if let Some(found) = self.profile_credentials(profile, MAX_ROLE_CHAIN_DEPTH)? {
             return Ok(found);
         }
-        if let (Some(file), Some(role)) = (self.around.get("AWS_WEB_IDENTITY_TOKEN_FILE"), self.around.get("AWS_ROLE_ARN")) {
-            return self.assume_role_with_web_identity(file, role, self.around.get("AWS_ROLE_SESSION_NAME"), profile);
+        if let (Some(file), Some(role)) =
+            (self.around.get("AWS_WEB_IDENTITY_TOKEN_FILE"), self.around.get("AWS_ROLE_ARN"))
+        {
+            return self.assume_role_with_web_identity(
+                file,
+                role,
+                self.around.get("AWS_ROLE_SESSION_NAME"),
+                profile,
+            );
         }
         let found = match instance_metadata::of_container(self.around)? {
             Some(found) => Some(found),
@@ -111,7 +134,8 @@ impl<'a> Chain<'a> {
         })
     }
 
-    /// Returns the credentials in `AWS_ACCESS_KEY_ID` and its related environment variables, if they are set.
+    /// Returns the credentials in `AWS_ACCESS_KEY_ID` and its related environment variables, if
+    /// they are set.
     fn of_variables(&self) -> Option<Credentials> {
         let around = self.around;
         Some(Credentials {
@@ -122,19 +146,24 @@ impl<'a> Chain<'a> {
         })
     }
 
-    /// Resolves a profile's credentials by its role, keys, single sign-on or `credential_process`; `None` if it has none. `depth` limits
-    /// chained roles.
+    /// Resolves a profile's credentials by its role, keys, single sign-on or `credential_process`;
+    /// `None` if it has none. `depth` limits chained roles.
     fn profile_credentials(&self, profile: &str, depth: usize) -> Result<Option<Credentials>> {
         let get = |key: &str| self.profiles.get(profile, key);
         if depth == 0 {
-            return Err(Box::new(Failure::new(format!("the profile `{profile}` takes on roles in a circle"))));
+            return Err(Box::new(Failure::new(format!(
+                "the profile `{profile}` takes on roles in a circle"
+            ))));
         }
         if let Some(role) = get("role_arn") {
             if let Some(file) = get("web_identity_token_file") {
-                return self.assume_role_with_web_identity(file, role, get("role_session_name"), profile).map(Some);
+                return self
+                    .assume_role_with_web_identity(file, role, get("role_session_name"), profile)
+                    .map(Some);
             }
             let first = self.source_credentials(profile, depth)?;
-            let given = |key: &str, name: &'static str| get(key).map(|value| (name, value.to_owned()));
+            let given =
+                |key: &str, name: &'static str| get(key).map(|value| (name, value.to_owned()));
             let more: Vec<(&str, String)> = [
                 given("external_id", "ExternalId"),
                 given("role_session_name", "RoleSessionName"),
@@ -144,12 +173,16 @@ impl<'a> Chain<'a> {
             .flatten()
             .collect();
             if get("mfa_serial").is_some() {
-                let failure = Failure::new(format!("the profile `{profile}` asks for a code of a second device"));
+                let failure = Failure::new(format!(
+                    "the profile `{profile}` asks for a code of a second device"
+                ));
                 return Err(Box::new(failure.hint("take the role on before, and set what it gives as AWS_ACCESS_KEY_ID and its kin")));
             }
             return self.assume_role(first, role, &more, profile).map(Some);
         }
-        if let (Some(access_key), Some(secret_key)) = (get("aws_access_key_id"), get("aws_secret_access_key")) {
+        if let (Some(access_key), Some(secret_key)) =
+            (get("aws_access_key_id"), get("aws_secret_access_key"))
+        {
             return Ok(Some(Credentials {
                 access_key: access_key.to_owned(),
                 secret_key: secret_key.to_owned(),
@@ -163,24 +196,41 @@ impl<'a> Chain<'a> {
         get("credential_process").map(|line| self.run_credential_process(line, profile)).transpose()
     }
 
-    /// Returns the credentials with which a profile's role is assumed, by its `source_profile` or `credential_source`.
+    /// Returns the credentials with which a profile's role is assumed, by its `source_profile` or
+    /// `credential_source`.
     fn source_credentials(&self, profile: &str, depth: usize) -> Result<Credentials> {
-        let none =
-            |place: &str| Box::new(Failure::new(format!("{place} has no credentials to take on the role of the profile `{profile}`")));
+        let none = |place: &str| {
+            Box::new(Failure::new(format!(
+                "{place} has no credentials to take on the role of the profile `{profile}`"
+            )))
+        };
         if let Some(source) = self.profiles.get(profile, "source_profile") {
             // A profile that is its own source holds both the keys and the role.
             if source == profile {
                 let key = |name: &str| self.profiles.get(profile, name).map(str::to_owned);
-                let (access_key, secret_key) = key("aws_access_key_id").zip(key("aws_secret_access_key")).ok_or_else(|| none("it"))?;
+                let (access_key, secret_key) = key("aws_access_key_id")
+                    .zip(key("aws_secret_access_key"))
+                    .ok_or_else(|| none("it"))?;
                 let source = format!("the profile `{profile}`");
-                return Ok(Credentials { access_key, secret_key, token: key("aws_session_token"), source });
+                return Ok(Credentials {
+                    access_key,
+                    secret_key,
+                    token: key("aws_session_token"),
+                    source,
+                });
             }
-            return self.profile_credentials(source, depth - 1)?.ok_or_else(|| none(&format!("the profile `{source}`")));
+            return self
+                .profile_credentials(source, depth - 1)?
+                .ok_or_else(|| none(&format!("the profile `{source}`")));
         }
         match self.profiles.get(profile, "credential_source") {
             Some("Environment") => self.of_variables().ok_or_else(|| none("the environment")),
-            Some("EcsContainer") => instance_metadata::of_container(self.around)?.ok_or_else(|| none("the container")),
-            Some("Ec2InstanceMetadata") => instance_metadata::of_instance(self.around)?.ok_or_else(|| none("the instance")),
+            Some("EcsContainer") => {
+                instance_metadata::of_container(self.around)?.ok_or_else(|| none("the container"))
+            }
+            Some("Ec2InstanceMetadata") => {
+                instance_metadata::of_instance(self.around)?.ok_or_else(|| none("the instance"))
+            }
             _ => Err(Box::new(
                 Failure::new(format!("the profile `{profile}` does not say who takes on its role"))
                     .hint("add `source_profile` or `credential_source` to it"),
@@ -190,49 +240,99 @@ impl<'a> Chain<'a> {
 
     /// Runs a profile's `credential_process` in a shell and parses the credentials from its stdout.
     fn run_credential_process(&self, line: &str, profile: &str) -> Result<Credentials> {
-        let failed =
-            |why: String| Box::new(Failure::new(format!("the `credential_process` of the profile `{profile}` gives nothing")).note(why));
-        let output = Command::new("sh").args(["-c", line]).output().map_err(|e| failed(e.to_string()))?;
+        let failed = |why: String| {
+            Box::new(
+                Failure::new(format!(
+                    "the `credential_process` of the profile `{profile}` gives nothing"
+                ))
+                .note(why),
+            )
+        };
+        let output =
+            Command::new("sh").args(["-c", line]).output().map_err(|e| failed(e.to_string()))?;
         if !output.status.success() {
             return Err(failed(String::from_utf8_lossy(&output.stderr).trim().to_owned()));
         }
         // The output may contain secrets, so keep it out of the error message.
-        let said: Json = serde_json::from_slice(&output.stdout).map_err(|e| failed(format!("it printed no JSON: {e}")))?;
-        of_json(&said, ["AccessKeyId", "SecretAccessKey", "SessionToken"], &format!("the program of the profile `{profile}`"))
-            .ok_or_else(|| failed("AccessKeyId and SecretAccessKey are not in its output".into()))
+        let said: Json = serde_json::from_slice(&output.stdout)
+            .map_err(|e| failed(format!("it printed no JSON: {e}")))?;
+        of_json(
+            &said,
+            ["AccessKeyId", "SecretAccessKey", "SessionToken"],
+            &format!("the program of the profile `{profile}`"),
+        )
+        .ok_or_else(|| failed("AccessKeyId and SecretAccessKey are not in its output".into()))
     }
 
     fn security_token_service(&self, credentials: Credentials, profile: &str) -> Client<'_> {
         let endpoint = endpoint("sts", &self.region, profile, &self.profiles, self.around);
-        Client { service: "sts", region: self.region.clone(), endpoint, credentials, around: self.around }
+        Client {
+            service: "sts",
+            region: self.region.clone(),
+            endpoint,
+            credentials,
+            around: self.around,
+        }
     }
 
-    /// Calls STS `AssumeRole` with the credentials `first` and the extra parameters `more`, and returns the role's credentials.
-    fn assume_role(&self, first: Credentials, role: &str, more: &[(&str, String)], profile: &str) -> Result<Credentials> {
+    /// Calls STS `AssumeRole` with the credentials `first` and the extra parameters `more`, and
+    /// returns the role's credentials.
+    fn assume_role(
+        &self,
+        first: Credentials,
+        role: &str,
+        more: &[(&str, String)],
+        profile: &str,
+    ) -> Result<Credentials> {
         let client = self.security_token_service(first, profile);
         let mut query = Query::new("AssumeRole", "2011-06-15").with("RoleArn", role);
         if !more.iter().any(|(name, _)| *name == "RoleSessionName") {
             query = query.with("RoleSessionName", "engine");
         }
-        self.role(&client, more.iter().fold(query, |query, (name, value)| query.with(*name, value)), role)
+        self.role(
+            &client,
+            more.iter().fold(query, |query, (name, value)| query.with(*name, value)),
+            role,
+        )
     }
 
-    fn assume_role_with_web_identity(&self, file: &str, role: &str, session: Option<&str>, profile: &str) -> Result<Credentials> {
+    fn assume_role_with_web_identity(
+        &self,
+        file: &str,
+        role: &str,
+        session: Option<&str>,
+        profile: &str,
+    ) -> Result<Credentials> {
         let path = self.around.path(file);
-        let token = std::fs::read_to_string(&path)
-            .map_err(|e| Box::new(Failure::new(format!("cannot read the web identity {}", path.display())).note(e.to_string())))?;
-        let nobody =
-            Credentials { access_key: String::new(), secret_key: String::new(), token: None, source: format!("{}", path.display()) };
+        let token = std::fs::read_to_string(&path).map_err(|e| {
+            Box::new(
+                Failure::new(format!("cannot read the web identity {}", path.display()))
+                    .note(e.to_string()),
+            )
+        })?;
+        let nobody = Credentials {
+            access_key: String::new(),
+            secret_key: String::new(),
+            token: None,
+            source: format!("{}", path.display()),
+        };
         let client = self.security_token_service(nobody, profile);
-        let query = Query::new("AssumeRoleWithWebIdentity", "2011-06-15").with("RoleArn", role).with("WebIdentityToken", token.trim());
+        let query = Query::new("AssumeRoleWithWebIdentity", "2011-06-15")
+            .with("RoleArn", role)
+            .with("WebIdentityToken", token.trim());
         self.role(&client, query.with("RoleSessionName", session.unwrap_or("engine")), role)
     }
 
-    /// Sends an STS query that assumes a role, and returns the temporary credentials in its response.
+    /// Sends an STS query that assumes a role, and returns the temporary credentials in its
+    /// response.
     fn role(&self, client: &Client<'_>, query: Query, role: &str) -> Result<Credentials> {
-        let answer = client.ask(&query).map_err(|failure| Box::new(failure.note(format!("while taking on the role {role}"))))?;
+        let answer = client.ask(&query).map_err(|failure| {
+            Box::new(failure.note(format!("while taking on the role {role}")))
+        })?;
         let text = |name: &str| answer.text(&[&query.result(), "Credentials", name]);
-        let lacking = || Box::new(Failure::new(format!("the answer about the role {role} holds no credentials")));
+        let lacking = || {
+            Box::new(Failure::new(format!("the answer about the role {role} holds no credentials")))
+        };
         Ok(Credentials {
             access_key: text("AccessKeyId").ok_or_else(lacking)?,
             secret_key: text("SecretAccessKey").ok_or_else(lacking)?,
@@ -242,9 +342,15 @@ impl<'a> Chain<'a> {
     }
 }
 
-/// Reads credentials from JSON whose fields for access key, secret key and token are `names`; `None` if a key is missing.
+/// Reads credentials from JSON whose fields for access key, secret key and token are `names`;
+/// `None` if a key is missing.
 pub(super) fn of_json(json: &Json, names: [&str; 3], source: &str) -> Option<Credentials> {
     let text = |name: &str| json.get(name).and_then(Json::as_str).map(str::to_owned);
     let [access_key, secret_key, token] = names;
-    Some(Credentials { access_key: text(access_key)?, secret_key: text(secret_key)?, token: text(token), source: source.to_owned() })
+    Some(Credentials {
+        access_key: text(access_key)?,
+        secret_key: text(secret_key)?,
+        token: text(token),
+        source: source.to_owned(),
+    })
 }

@@ -7,14 +7,31 @@
 use super::Profiles;
 use crate::Environment;
 
-/// Returns a service's endpoint URL: the one configured in the environment or the profile, else its public one.
-pub fn endpoint(service: &str, region: &str, profile: &str, profiles: &Profiles, around: &Environment) -> String {
+/// Returns a service's endpoint URL: the one configured in the environment or the profile, else its
+/// public one.
+pub fn endpoint(
+    service: &str,
+    region: &str,
+    profile: &str,
+    profiles: &Profiles,
+    around: &Environment,
+) -> String {
     let ignored = around.flag("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS")
-        || profiles.get(profile, "ignore_configured_endpoint_urls").is_some_and(|flag| flag.eq_ignore_ascii_case("true"));
+        || profiles
+            .get(profile, "ignore_configured_endpoint_urls")
+            .is_some_and(|flag| flag.eq_ignore_ascii_case("true"));
     let configured = || {
-        let (variable, key) = (service.to_uppercase().replace(' ', "_"), service.to_lowercase().replace(' ', "_"));
-        let of_service = || profiles.of("services", profiles.get(profile, "services")?, &format!("{key}.endpoint_url"));
-        let of_all = || around.get("AWS_ENDPOINT_URL").or_else(|| profiles.get(profile, "endpoint_url"));
+        let (variable, key) =
+            (service.to_uppercase().replace(' ', "_"), service.to_lowercase().replace(' ', "_"));
+        let of_service = || {
+            profiles.of(
+                "services",
+                profiles.get(profile, "services")?,
+                &format!("{key}.endpoint_url"),
+            )
+        };
+        let of_all =
+            || around.get("AWS_ENDPOINT_URL").or_else(|| profiles.get(profile, "endpoint_url"));
         around.get(&format!("AWS_ENDPOINT_URL_{variable}")).or_else(of_service).or_else(of_all)
     };
     match configured().filter(|_| !ignored) {
@@ -23,7 +40,8 @@ pub fn endpoint(service: &str, region: &str, profile: &str, profiles: &Profiles,
     }
 }
 
-/// Returns a service's public endpoint URL in a region, honouring the FIPS and dual-stack variables.
+/// Returns a service's public endpoint URL in a region, honouring the FIPS and dual-stack
+/// variables.
 fn public_endpoint(service: &str, region: &str, around: &Environment) -> String {
     let dual = around.flag("AWS_USE_DUALSTACK_ENDPOINT");
     let suffix = match region {
@@ -53,13 +71,31 @@ mod tests {
     #[test]
     fn addresses() {
         let asked = |service: &str, region: &str, pairs: &[(&str, &str)]| {
-            endpoint(service, region, "default", &Profiles::default(), &Environment::of(pairs.iter().copied()))
+            endpoint(
+                service,
+                region,
+                "default",
+                &Profiles::default(),
+                &Environment::of(pairs.iter().copied()),
+            )
         };
         assert_eq!(asked("ec2", "eu-central-1", &[]), "https://ec2.eu-central-1.amazonaws.com");
-        assert_eq!(asked("secrets manager", "cn-north-1", &[]), "https://secretsmanager.cn-north-1.amazonaws.com.cn");
-        assert_eq!(asked("ec2", "us-east-1", &[("AWS_USE_FIPS_ENDPOINT", "true")]), "https://ec2-fips.us-east-1.amazonaws.com");
-        assert_eq!(asked("ec2", "us-east-1", &[("AWS_USE_DUALSTACK_ENDPOINT", "true")]), "https://ec2.us-east-1.api.aws");
-        let both = [("AWS_ENDPOINT_URL", "http://127.0.0.1:1/"), ("AWS_ENDPOINT_URL_SECRETS_MANAGER", "http://127.0.0.1:2")];
+        assert_eq!(
+            asked("secrets manager", "cn-north-1", &[]),
+            "https://secretsmanager.cn-north-1.amazonaws.com.cn"
+        );
+        assert_eq!(
+            asked("ec2", "us-east-1", &[("AWS_USE_FIPS_ENDPOINT", "true")]),
+            "https://ec2-fips.us-east-1.amazonaws.com"
+        );
+        assert_eq!(
+            asked("ec2", "us-east-1", &[("AWS_USE_DUALSTACK_ENDPOINT", "true")]),
+            "https://ec2.us-east-1.api.aws"
+        );
+        let both = [
+            ("AWS_ENDPOINT_URL", "http://127.0.0.1:1/"),
+            ("AWS_ENDPOINT_URL_SECRETS_MANAGER", "http://127.0.0.1:2"),
+        ];
         assert_eq!(asked("ec2", "us-east-1", &both), "http://127.0.0.1:1");
         assert_eq!(asked("secrets manager", "us-east-1", &both), "http://127.0.0.1:2");
         let ignored = [both[0], ("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "true")];

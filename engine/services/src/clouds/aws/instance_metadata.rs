@@ -10,7 +10,8 @@ use std::time::Duration;
 
 const CREDENTIAL_FIELDS: [&str; 3] = ["AccessKeyId", "SecretAccessKey", "Token"];
 
-/// Returns the base URL of the EC2 instance metadata service; `None` if `AWS_EC2_METADATA_DISABLED` is set.
+/// Returns the base URL of the EC2 instance metadata service; `None` if `AWS_EC2_METADATA_DISABLED`
+/// is set.
 fn instance_metadata_url(around: &Environment) -> Option<String> {
     if around.flag("AWS_EC2_METADATA_DISABLED") {
         return None;
@@ -19,19 +20,33 @@ fn instance_metadata_url(around: &Environment) -> Option<String> {
         Some(mode) if mode.eq_ignore_ascii_case("ipv6") => "http://[fd00:ec2::254]",
         _ => "http://169.254.169.254",
     };
-    Some(around.get("AWS_EC2_METADATA_SERVICE_ENDPOINT").unwrap_or(usual).trim_end_matches('/').to_owned())
+    Some(
+        around
+            .get("AWS_EC2_METADATA_SERVICE_ENDPOINT")
+            .unwrap_or(usual)
+            .trim_end_matches('/')
+            .to_owned(),
+    )
 }
 
 /// Returns the URL of the container credentials endpoint; `None` if the environment names none.
 fn container_credentials_url(around: &Environment) -> Option<String> {
-    let relative = || around.get("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI").map(|path| format!("http://169.254.170.2{path}"));
+    let relative = || {
+        around
+            .get("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI")
+            .map(|path| format!("http://169.254.170.2{path}"))
+    };
     relative().or_else(|| around.get("AWS_CONTAINER_CREDENTIALS_FULL_URI").map(str::to_owned))
 }
 
-/// Builds a GET request to a metadata service, without proxy and with a short timeout, by default one second.
+/// Builds a GET request to a metadata service, without proxy and with a short timeout, by default
+/// one second.
 fn request(url: &str, around: &Environment) -> Request {
     // Fail fast on machines that are not EC2 instances.
-    let seconds = around.get("AWS_METADATA_SERVICE_TIMEOUT").and_then(|text| text.parse().ok()).unwrap_or(1.0);
+    let seconds = around
+        .get("AWS_METADATA_SERVICE_TIMEOUT")
+        .and_then(|text| text.parse().ok())
+        .unwrap_or(1.0);
     let timeout = Duration::try_from_secs_f64(seconds).unwrap_or(Duration::from_secs(1));
     Request { timeout, use_proxy: false, ..Request::get(url) }
 }
@@ -44,37 +59,58 @@ pub(super) fn of_instance(around: &Environment) -> Result<Option<Credentials>> {
     session.method = "PUT".into();
     session.headers.push(("X-aws-ec2-metadata-token-ttl-seconds".into(), "21600".into()));
     let Ok(answer) = http::ask(&session) else { return Ok(None) };
-    let token = (answer.status == Some(200)).then(|| String::from_utf8_lossy(&answer.body).trim().to_owned());
+    let token = (answer.status == Some(200))
+        .then(|| String::from_utf8_lossy(&answer.body).trim().to_owned());
     let ask = |path: &str| {
-        let mut request = request(&format!("{root}/latest/meta-data/iam/security-credentials/{path}"), around);
-        request.headers.extend(token.iter().map(|token| ("X-aws-ec2-metadata-token".to_owned(), token.clone())));
+        let mut request =
+            request(&format!("{root}/latest/meta-data/iam/security-credentials/{path}"), around);
+        request.headers.extend(
+            token.iter().map(|token| ("X-aws-ec2-metadata-token".to_owned(), token.clone())),
+        );
         http::ask(&request).ok().filter(|answer| answer.status == Some(200))
     };
-    let Some(role) = ask("").and_then(|answer| String::from_utf8_lossy(&answer.body).lines().next().map(|name| name.trim().to_owned()))
-    else {
+    let Some(role) = ask("").and_then(|answer| {
+        String::from_utf8_lossy(&answer.body).lines().next().map(|name| name.trim().to_owned())
+    }) else {
         return Ok(None);
     };
     let lacking = || Failure::new(format!("this instance's role `{role}` gives no credentials"));
     let answer = ask(&role).ok_or_else(|| Box::new(lacking()))?;
     let json = crate::json(&answer)?;
     let found = of_json(&json, CREDENTIAL_FIELDS, &format!("this instance's role `{role}`"));
-    found.map(Some).ok_or_else(|| Box::new(lacking().note(json.get("Code").map(ToString::to_string).unwrap_or_default())))
+    found.map(Some).ok_or_else(|| {
+        Box::new(lacking().note(json.get("Code").map(ToString::to_string).unwrap_or_default()))
+    })
 }
 
 /// Returns the credentials of the container's role; `None` if it has no role.
 pub(super) fn of_container(around: &Environment) -> Result<Option<Credentials>> {
     let Some(url) = container_credentials_url(around) else { return Ok(None) };
     let mut request = request(&url, around);
-    let of_file = || around.get("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE").and_then(|path| std::fs::read_to_string(around.path(path)).ok());
-    if let Some(token) = of_file().or_else(|| around.get("AWS_CONTAINER_AUTHORIZATION_TOKEN").map(str::to_owned)) {
+    let of_file = || {
+        around
+            .get("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE")
+            .and_then(|path| std::fs::read_to_string(around.path(path)).ok())
+    };
+    if let Some(token) =
+        of_file().or_else(|| around.get("AWS_CONTAINER_AUTHORIZATION_TOKEN").map(str::to_owned))
+    {
         request.headers.push(("Authorization".into(), token.trim().to_owned()));
     }
-    let failed = || Failure::new("this container's role gives no credentials").note(format!("asked {url}"));
-    let answer = http::ask(&request).map_err(|trouble| Box::new(failed().note(trouble.to_string())))?;
+    let failed =
+        || Failure::new("this container's role gives no credentials").note(format!("asked {url}"));
+    let answer =
+        http::ask(&request).map_err(|trouble| Box::new(failed().note(trouble.to_string())))?;
     if answer.status != Some(200) {
-        return Err(Box::new(failed().note(format!("{} {}", answer.status.unwrap_or_default(), answer.reason))));
+        return Err(Box::new(failed().note(format!(
+            "{} {}",
+            answer.status.unwrap_or_default(),
+            answer.reason
+        ))));
     }
-    of_json(&crate::json(&answer)?, CREDENTIAL_FIELDS, "this container's role").map(Some).ok_or_else(|| Box::new(failed()))
+    of_json(&crate::json(&answer)?, CREDENTIAL_FIELDS, "this container's role")
+        .map(Some)
+        .ok_or_else(|| Box::new(failed()))
 }
 
 #[cfg(test)]
@@ -84,14 +120,29 @@ mod tests {
     /// Only checks the URLs; no request is sent.
     #[test]
     fn addresses() {
-        let instance = |pairs: &[(&str, &str)]| instance_metadata_url(&Environment::of(pairs.iter().copied()));
+        let instance =
+            |pairs: &[(&str, &str)]| instance_metadata_url(&Environment::of(pairs.iter().copied()));
         assert_eq!(instance(&[]).as_deref(), Some("http://169.254.169.254"));
-        assert_eq!(instance(&[("AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE", "IPv6")]).as_deref(), Some("http://[fd00:ec2::254]"));
-        assert_eq!(instance(&[("AWS_EC2_METADATA_SERVICE_ENDPOINT", "http://127.0.0.1:1/")]).as_deref(), Some("http://127.0.0.1:1"));
+        assert_eq!(
+            instance(&[("AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE", "IPv6")]).as_deref(),
+            Some("http://[fd00:ec2::254]")
+        );
+        assert_eq!(
+            instance(&[("AWS_EC2_METADATA_SERVICE_ENDPOINT", "http://127.0.0.1:1/")]).as_deref(),
+            Some("http://127.0.0.1:1")
+        );
         assert_eq!(instance(&[("AWS_EC2_METADATA_DISABLED", "true")]), None);
-        let container = |pairs: &[(&str, &str)]| container_credentials_url(&Environment::of(pairs.iter().copied()));
+        let container = |pairs: &[(&str, &str)]| {
+            container_credentials_url(&Environment::of(pairs.iter().copied()))
+        };
         assert_eq!(container(&[]), None);
-        assert_eq!(container(&[("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "/v2/x")]).as_deref(), Some("http://169.254.170.2/v2/x"));
-        assert_eq!(container(&[("AWS_CONTAINER_CREDENTIALS_FULL_URI", "http://127.0.0.1:1/x")]).as_deref(), Some("http://127.0.0.1:1/x"));
+        assert_eq!(
+            container(&[("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "/v2/x")]).as_deref(),
+            Some("http://169.254.170.2/v2/x")
+        );
+        assert_eq!(
+            container(&[("AWS_CONTAINER_CREDENTIALS_FULL_URI", "http://127.0.0.1:1/x")]).as_deref(),
+            Some("http://127.0.0.1:1/x")
+        );
     }
 }

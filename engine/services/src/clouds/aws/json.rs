@@ -16,7 +16,10 @@ impl Client<'_> {
     pub fn json(&self, action: &str, body: &Json) -> Result<Json> {
         let answer = self.send(Request {
             method: "POST".into(),
-            headers: vec![("Content-Type".into(), "application/x-amz-json-1.1".into()), ("X-Amz-Target".into(), action.into())],
+            headers: vec![
+                ("Content-Type".into(), "application/x-amz-json-1.1".into()),
+                ("X-Amz-Target".into(), action.into()),
+            ],
             body: Some(body.to_string().into_bytes()),
             ..Request::get(&format!("{}/", self.endpoint))
         })?;
@@ -25,8 +28,18 @@ impl Client<'_> {
             return Ok(said);
         }
         // `com.amazonaws.ssm#ParameterNotFound` and `ParameterNotFound` are the same.
-        let text = |names: [&str; 2]| names.into_iter().find_map(|name| said.get(name)).and_then(Json::as_str).unwrap_or_default();
+        let text = |names: [&str; 2]| {
+            names
+                .into_iter()
+                .find_map(|name| said.get(name))
+                .and_then(Json::as_str)
+                .unwrap_or_default()
+        };
         let code = text(["__type", "code"]).rsplit('#').next().unwrap_or_default();
-        Err(Box::new(self.refused(code, text(["message", "Message"]), answer.status.unwrap_or_default())))
+        Err(Box::new(self.refused(
+            code,
+            text(["message", "Message"]),
+            answer.status.unwrap_or_default(),
+        )))
     }
 }

@@ -17,7 +17,9 @@ impl Profiles {
     pub fn read(around: &Environment) -> Profiles {
         let text = |variable: &str, usual: &str| {
             let path = around.path(around.get(variable).unwrap_or(usual));
-            std::fs::read(path).map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).unwrap_or_default()
+            std::fs::read(path)
+                .map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
+                .unwrap_or_default()
         };
         let mut profiles = Profiles::default();
         profiles.add(&text("AWS_CONFIG_FILE", "~/.aws/config"), false);
@@ -26,8 +28,8 @@ impl Profiles {
         profiles
     }
 
-    /// Parses an INI text into the sections, overriding earlier keys. `credentials` is true for the credentials file, whose sections have
-    /// no `profile` prefix.
+    /// Parses an INI text into the sections, overriding earlier keys. `credentials` is true for the
+    /// credentials file, whose sections have no `profile` prefix.
     fn add(&mut self, text: &str, credentials: bool) {
         let (mut section, mut around) = (None, None);
         for line in text.trim_start_matches('\u{feff}').lines() {
@@ -45,10 +47,15 @@ impl Profiles {
                 around = None;
                 continue;
             }
-            let (Some(section), Some((key, value))) = (&section, trimmed.split_once('=')) else { continue };
+            let (Some(section), Some((key, value))) = (&section, trimmed.split_once('=')) else {
+                continue;
+            };
             let key = key.trim().to_ascii_lowercase();
             // An inline comment must be preceded by a space.
-            let value = [" #", " ;"].iter().fold(value, |value, mark| value.split(mark).next().unwrap_or_default()).trim();
+            let value = [" #", " ;"]
+                .iter()
+                .fold(value, |value, mark| value.split(mark).next().unwrap_or_default())
+                .trim();
             let key = match &around {
                 Some(outer) if line.starts_with([' ', '\t']) => format!("{outer}.{key}"),
                 _ => {
@@ -70,14 +77,20 @@ impl Profiles {
         self.of("profile", profile, key)
     }
 
-    /// Returns a setting of the section `[kind name]`, such as `[sso-session x]`; `None` if it is missing or empty.
+    /// Returns a setting of the section `[kind name]`, such as `[sso-session x]`; `None` if it is
+    /// missing or empty.
     pub fn of(&self, kind: &str, name: &str, key: &str) -> Option<&str> {
-        self.sections.get(&format!("{kind} {name}"))?.get(key).map(String::as_str).filter(|value| !value.is_empty())
+        self.sections
+            .get(&format!("{kind} {name}"))?
+            .get(key)
+            .map(String::as_str)
+            .filter(|value| !value.is_empty())
     }
 
     /// Returns the sorted names of all profiles.
     pub fn names(&self) -> Vec<&str> {
-        let mut names: Vec<&str> = self.sections.keys().filter_map(|name| name.strip_prefix("profile ")).collect();
+        let mut names: Vec<&str> =
+            self.sections.keys().filter_map(|name| name.strip_prefix("profile ")).collect();
         names.sort_unstable();
         names
     }
@@ -99,7 +112,10 @@ mod tests {
         assert_eq!(profiles.get("dev", "region"), Some("us-east-3"));
         assert_eq!(profiles.get("dev", "s3.addressing_style"), Some("path"));
         assert_eq!(profiles.get("dev", "output"), Some("json"));
-        assert_eq!(profiles.of("services", "local", "ec2.endpoint_url"), Some("http://127.0.0.1:1"));
+        assert_eq!(
+            profiles.of("services", "local", "ec2.endpoint_url"),
+            Some("http://127.0.0.1:1")
+        );
         assert_eq!(profiles.names(), ["default", "dev"]);
     }
 }

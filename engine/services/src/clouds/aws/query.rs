@@ -17,7 +17,10 @@ pub struct Query {
 impl Query {
     /// Creates a query for an action in the given API version.
     pub fn new(action: &'static str, version: &str) -> Query {
-        Query { action, parameters: vec![("Action".into(), action.into()), ("Version".into(), version.into())] }
+        Query {
+            action,
+            parameters: vec![("Action".into(), action.into()), ("Version".into(), version.into())],
+        }
     }
 
     /// Adds a parameter.
@@ -27,7 +30,8 @@ impl Query {
         self
     }
 
-    /// Returns the name of the XML element in which most services wrap the response: the action followed by `Result`.
+    /// Returns the name of the XML element in which most services wrap the response: the action
+    /// followed by `Result`.
     pub(super) fn result(&self) -> String {
         format!("{}Result", self.action)
     }
@@ -39,26 +43,50 @@ impl Client<'_> {
     /// # Errors
     /// The service is unreachable, returns an error, or responds with invalid XML.
     pub fn ask(&self, query: &Query) -> Result<Answer> {
-        let body: Vec<String> = query.parameters.iter().map(|(name, value)| format!("{}={}", encoded(name), encoded(value))).collect();
+        let body: Vec<String> = query
+            .parameters
+            .iter()
+            .map(|(name, value)| format!("{}={}", encoded(name), encoded(value)))
+            .collect();
         let answer = self.send(Request {
             method: "POST".into(),
-            headers: vec![("Content-Type".into(), "application/x-www-form-urlencoded; charset=utf-8".into())],
+            headers: vec![(
+                "Content-Type".into(),
+                "application/x-www-form-urlencoded; charset=utf-8".into(),
+            )],
             body: Some(body.join("&").into_bytes()),
             ..Request::get(&format!("{}/", self.endpoint))
         })?;
         let status = answer.status.unwrap_or_default();
         let xml = Answer::read(&answer.body).map_err(|why| {
             let start: String = String::from_utf8_lossy(&answer.body).chars().take(200).collect();
-            let failure = Failure::new(format!("{} in {} answers {} no XML", self.shown(), self.region, query.action));
-            Box::new(failure.note(format!("{status} {}", answer.reason)).note(why).note(format!("the answer starts with {start:?}")))
+            let failure = Failure::new(format!(
+                "{} in {} answers {} no XML",
+                self.shown(),
+                self.region,
+                query.action
+            ));
+            Box::new(
+                failure
+                    .note(format!("{status} {}", answer.reason))
+                    .note(why)
+                    .note(format!("the answer starts with {start:?}")),
+            )
         })?;
         if status < 300 {
             return Ok(xml);
         }
         // EC2 returns `Response/Errors/Error`; other services return `ErrorResponse/Error`.
         let error = xml.at(&["Errors", "Error"]).or_else(|| xml.at(&["Error"]));
-        let said = |name: &str| error.and_then(|error| xml.child(error, name)).map(|id| xml.content(id)).unwrap_or_default();
-        let code = Some(said("Code")).filter(|code| !code.is_empty()).unwrap_or_else(|| format!("{status} {}", answer.reason));
+        let said = |name: &str| {
+            error
+                .and_then(|error| xml.child(error, name))
+                .map(|id| xml.content(id))
+                .unwrap_or_default()
+        };
+        let code = Some(said("Code"))
+            .filter(|code| !code.is_empty())
+            .unwrap_or_else(|| format!("{status} {}", answer.reason));
         Err(Box::new(self.refused(&code, &said("Message"), status)))
     }
 
@@ -68,7 +96,12 @@ impl Client<'_> {
     /// # Errors
     /// Same as [`Client::ask`]. Also fails if the service returns the same page token twice in a
     /// row.
-    pub fn pages(&self, query: &Query, token: &str, mut read: impl FnMut(&Answer) -> Option<String>) -> Result<()> {
+    pub fn pages(
+        &self,
+        query: &Query,
+        token: &str,
+        mut read: impl FnMut(&Answer) -> Option<String>,
+    ) -> Result<()> {
         let mut next: Option<String> = None;
         loop {
             let asked = match &next {
@@ -79,7 +112,10 @@ impl Client<'_> {
             match after {
                 None => return Ok(()),
                 Some(after) if next.as_ref() == Some(&after) => {
-                    return Err(Box::new(Failure::new(format!("{} answers the same page again and again", self.shown()))));
+                    return Err(Box::new(Failure::new(format!(
+                        "{} answers the same page again and again",
+                        self.shown()
+                    ))));
                 }
                 Some(after) => next = Some(after),
             }

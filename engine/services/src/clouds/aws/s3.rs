@@ -21,13 +21,17 @@ impl Client<'_> {
             status => {
                 let text = String::from_utf8_lossy(&answer.body).into_owned();
                 let part = |name: &str| {
-                    text.split_once(&format!("<{name}>")).and_then(|(_, rest)| rest.split_once('<')).map(|(it, _)| it.to_owned())
+                    text.split_once(&format!("<{name}>"))
+                        .and_then(|(_, rest)| rest.split_once('<'))
+                        .map(|(it, _)| it.to_owned())
                 };
                 let code = part("Code").unwrap_or_else(|| format!("{status} {}", answer.reason));
                 let failure = self.refused(&code, &part("Message").unwrap_or_default(), status);
                 let failure = failure.note(format!("asked for `{key}` in the bucket `{bucket}`"));
                 Err(Box::new(match code.as_str() {
-                    "PermanentRedirect" | "AuthorizationHeaderMalformed" => failure.hint("the bucket is in another region: name that one"),
+                    "PermanentRedirect" | "AuthorizationHeaderMalformed" => {
+                        failure.hint("the bucket is in another region: name that one")
+                    }
                     _ => failure,
                 }))
             }
@@ -39,7 +43,9 @@ fn object_address(endpoint: &str, bucket: &str, key: &str, by_path: bool) -> Str
     let key = key.trim_start_matches('/').split('/').map(encoded).collect::<Vec<_>>().join("/");
     match endpoint.split_once("://") {
         // The wildcard certificate does not cover bucket names that contain dots.
-        Some((scheme, host)) if !by_path && !bucket.contains('.') => format!("{scheme}://{bucket}.{host}/{key}"),
+        Some((scheme, host)) if !by_path && !bucket.contains('.') => {
+            format!("{scheme}://{bucket}.{host}/{key}")
+        }
         _ => format!("{endpoint}/{}/{key}", encoded(bucket)),
     }
 }
@@ -51,8 +57,17 @@ mod tests {
     #[test]
     fn addresses_of_objects() {
         let public = "https://s3.eu-west-1.amazonaws.com";
-        assert_eq!(object_address(public, "states", "env:/prod/a b", false), "https://states.s3.eu-west-1.amazonaws.com/env%3A/prod/a%20b");
-        assert_eq!(object_address(public, "my.states", "x", false), "https://s3.eu-west-1.amazonaws.com/my.states/x");
-        assert_eq!(object_address("http://127.0.0.1:1", "states", "/x", true), "http://127.0.0.1:1/states/x");
+        assert_eq!(
+            object_address(public, "states", "env:/prod/a b", false),
+            "https://states.s3.eu-west-1.amazonaws.com/env%3A/prod/a%20b"
+        );
+        assert_eq!(
+            object_address(public, "my.states", "x", false),
+            "https://s3.eu-west-1.amazonaws.com/my.states/x"
+        );
+        assert_eq!(
+            object_address("http://127.0.0.1:1", "states", "/x", true),
+            "http://127.0.0.1:1/states/x"
+        );
     }
 }

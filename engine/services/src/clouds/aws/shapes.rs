@@ -8,23 +8,28 @@ use std::sync::LazyLock;
 
 /// Shape tables, generated from the published service models. Each structure name is followed by
 /// one line per member: its XML element, its name in Ansible and its type. A `*` marks a list.
-static TABLES: LazyLock<HashMap<&'static str, HashMap<&'static str, Member>>> = LazyLock::new(|| {
-    let mut tables: HashMap<&str, HashMap<&str, Member>> = HashMap::new();
-    for text in [include_str!("shapes/ec2.txt"), include_str!("shapes/rds.txt")] {
-        let mut structure = "";
-        for line in text.lines().filter(|line| !line.starts_with('#')) {
-            match *line.split_whitespace().collect::<Vec<_>>() {
-                [name] => structure = name,
-                [element, name, kind] => {
-                    let member = Member { name: Value::str(name), kind: kind.trim_end_matches('*'), many: kind.ends_with('*') };
-                    tables.entry(structure).or_default().insert(element, member);
+static TABLES: LazyLock<HashMap<&'static str, HashMap<&'static str, Member>>> =
+    LazyLock::new(|| {
+        let mut tables: HashMap<&str, HashMap<&str, Member>> = HashMap::new();
+        for text in [include_str!("shapes/ec2.txt"), include_str!("shapes/rds.txt")] {
+            let mut structure = "";
+            for line in text.lines().filter(|line| !line.starts_with('#')) {
+                match *line.split_whitespace().collect::<Vec<_>>() {
+                    [name] => structure = name,
+                    [element, name, kind] => {
+                        let member = Member {
+                            name: Value::str(name),
+                            kind: kind.trim_end_matches('*'),
+                            many: kind.ends_with('*'),
+                        };
+                        tables.entry(structure).or_default().insert(element, member);
+                    }
+                    _ => {}
                 }
-                _ => {}
             }
         }
-    }
-    tables
-});
+        tables
+    });
 
 struct Member {
     name: Value,
@@ -37,14 +42,17 @@ struct Member {
 pub struct Shape(pub &'static str);
 
 impl Shape {
-    /// Converts an XML element of this shape to a dictionary with Ansible's key names. Elements that are not in the tables are left out.
+    /// Converts an XML element of this shape to a dictionary with Ansible's key names. Elements
+    /// that are not in the tables are left out.
     pub fn read(self, answer: &Answer, of: Id) -> Map {
         let Some(members) = TABLES.get(self.0) else { return Map::default() };
         let mut data = Map::default();
         for (element, id) in answer.children(of) {
             if let Some(member) = members.get(element) {
                 let value = match member.many {
-                    true => Value::list(answer.children(id).map(|(_, item)| typed_value(answer, item, member.kind))),
+                    true => Value::list(
+                        answer.children(id).map(|(_, item)| typed_value(answer, item, member.kind)),
+                    ),
                     false => typed_value(answer, id, member.kind),
                 };
                 data.insert(member.name.clone(), value);
@@ -71,7 +79,9 @@ fn typed_value(answer: &Answer, id: Id, kind: &'static str) -> Value {
 fn time(text: &str) -> String {
     let Some(bare) = text.strip_suffix('Z') else { return text.to_owned() };
     match bare.split_once('.') {
-        Some((seconds, fraction)) if fraction.trim_matches('0').is_empty() => format!("{seconds}+00:00"),
+        Some((seconds, fraction)) if fraction.trim_matches('0').is_empty() => {
+            format!("{seconds}+00:00")
+        }
         Some((seconds, fraction)) => format!("{seconds}.{fraction:0<6}+00:00"),
         None => format!("{bare}+00:00"),
     }
@@ -95,7 +105,11 @@ mod tests {
         for (structure, members) in TABLES.iter() {
             for (element, member) in members {
                 // A structure that is missing from the tables would be read as empty.
-                assert!(simple.contains(&member.kind) || TABLES.contains_key(member.kind), "{structure}.{element}: {}", member.kind);
+                assert!(
+                    simple.contains(&member.kind) || TABLES.contains_key(member.kind),
+                    "{structure}.{element}: {}",
+                    member.kind
+                );
             }
         }
     }

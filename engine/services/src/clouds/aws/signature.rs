@@ -31,7 +31,9 @@ fn sha256(bytes: &[u8]) -> String {
 pub fn encoded(text: &str) -> String {
     text.bytes().fold(String::new(), |mut out, byte| {
         match byte {
-            b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'.' | b'_' | b'~' => out.push(char::from(byte)),
+            b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'.' | b'_' | b'~' => {
+                out.push(char::from(byte))
+            }
             _ => {
                 let _ = write!(out, "%{byte:02X}");
             }
@@ -40,8 +42,8 @@ pub fn encoded(text: &str) -> String {
     })
 }
 
-/// Signs a request with AWS Signature Version 4 at the Unix time `since`; without an access key it stays unsigned. Its URL must be encoded
-/// already, with the parameters in any order.
+/// Signs a request with AWS Signature Version 4 at the Unix time `since`; without an access key it
+/// stays unsigned. Its URL must be encoded already, with the parameters in any order.
 pub(super) fn signed(mut request: Request, client: &Client<'_>, since: Duration) -> Request {
     // `AssumeRoleWithWebIdentity` is called before there is a key, and a signature would be
     // rejected.
@@ -58,9 +60,16 @@ pub(super) fn signed(mut request: Request, client: &Client<'_>, since: Duration)
     let (path, query) = target.split_once('?').unwrap_or((target, ""));
     let path = if path.is_empty() { "/" } else { path }.to_owned();
     // Every service except S3 expects the path to be encoded twice in the canonical request.
-    let path = if client.service == "s3" { path } else { path.split('/').map(encoded).collect::<Vec<_>>().join("/") };
-    let mut parameters: Vec<String> =
-        query.split('&').filter(|p| !p.is_empty()).map(|p| if p.contains('=') { p.to_owned() } else { format!("{p}=") }).collect();
+    let path = if client.service == "s3" {
+        path
+    } else {
+        path.split('/').map(encoded).collect::<Vec<_>>().join("/")
+    };
+    let mut parameters: Vec<String> = query
+        .split('&')
+        .filter(|p| !p.is_empty())
+        .map(|p| if p.contains('=') { p.to_owned() } else { format!("{p}=") })
+        .collect();
     parameters.sort();
     let content = sha256(request.body.as_deref().unwrap_or_default());
 
@@ -71,22 +80,34 @@ pub(super) fn signed(mut request: Request, client: &Client<'_>, since: Duration)
     if let Some(token) = &client.credentials.token {
         request.headers.push(("X-Amz-Security-Token".into(), token.clone()));
     }
-    let mut headers: Vec<(String, String)> =
-        request.headers.iter().map(|(name, value)| (name.to_ascii_lowercase(), value.trim().to_owned())).collect();
+    let mut headers: Vec<(String, String)> = request
+        .headers
+        .iter()
+        .map(|(name, value)| (name.to_ascii_lowercase(), value.trim().to_owned()))
+        .collect();
     headers.push(("host".into(), host));
     headers.sort();
     let names = headers.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>().join(";");
     let lines: String = headers.iter().map(|(name, value)| format!("{name}:{value}\n")).collect();
-    let canonical = format!("{}\n{path}\n{}\n{lines}\n{names}\n{content}", request.method, parameters.join("&"));
+    let canonical = format!(
+        "{}\n{path}\n{}\n{lines}\n{names}\n{content}",
+        request.method,
+        parameters.join("&")
+    );
 
     let scope = format!("{date}/{}/{}/aws4_request", client.region, client.service);
     let to_sign = format!("AWS4-HMAC-SHA256\n{time}\n{scope}\n{}", sha256(canonical.as_bytes()));
     let first = format!("AWS4{}", client.credentials.secret_key).into_bytes();
     let key = [date.as_str(), &client.region, client.service, "aws4_request", &to_sign]
         .into_iter()
-        .fold(first, |key, text| hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &key), text.as_bytes()).as_ref().to_vec());
-    let proof =
-        format!("AWS4-HMAC-SHA256 Credential={}/{scope}, SignedHeaders={names}, Signature={}", client.credentials.access_key, hex(&key));
+        .fold(first, |key, text| {
+            hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &key), text.as_bytes()).as_ref().to_vec()
+        });
+    let proof = format!(
+        "AWS4-HMAC-SHA256 Credential={}/{scope}, SignedHeaders={names}, Signature={}",
+        client.credentials.access_key,
+        hex(&key)
+    );
     request.headers.push(("Authorization".into(), proof));
     request
 }
@@ -108,9 +129,18 @@ mod tests {
             source: "a test".into(),
         };
         let around = Environment::default();
-        let client = Client { service: "service", region: "us-east-1".into(), endpoint: String::new(), credentials, around: &around };
+        let client = Client {
+            service: "service",
+            region: "us-east-1".into(),
+            endpoint: String::new(),
+            credentials,
+            around: &around,
+        };
         for (url, signature) in [
-            ("https://example.amazonaws.com/", "5fa00fa31553b73ebf1942676e86291e8372ff2a2260956d9b8aae1d763fbf31"),
+            (
+                "https://example.amazonaws.com/",
+                "5fa00fa31553b73ebf1942676e86291e8372ff2a2260956d9b8aae1d763fbf31",
+            ),
             (
                 "https://example.amazonaws.com/?Param2=value2&Param1=value1",
                 "b97d918cfa904a5beff61c982a1b6f458b799221646efd99d3219ec94cdf2500",
@@ -118,7 +148,10 @@ mod tests {
         ] {
             let request = signed(Request::get(url), &client, Duration::from_secs(1_440_938_160));
             let proof = &request.headers.last().unwrap().1;
-            assert!(proof.ends_with(&format!("SignedHeaders=host;x-amz-date, Signature={signature}")), "{proof}");
+            assert!(
+                proof.ends_with(&format!("SignedHeaders=host;x-amz-date, Signature={signature}")),
+                "{proof}"
+            );
         }
     }
 }

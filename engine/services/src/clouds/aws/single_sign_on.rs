@@ -9,46 +9,81 @@ use host::formats::digest;
 use host::processes::environment::Moment;
 
 /// Exchanges the cached login token for the credentials of a profile's role.
-pub(super) fn credentials(profile: &str, profiles: &Profiles, around: &Environment) -> Result<Credentials> {
+pub(super) fn credentials(
+    profile: &str,
+    profiles: &Profiles,
+    around: &Environment,
+) -> Result<Credentials> {
     let session = profiles.get(profile, "sso_session");
-    let of_both = |key: &str| session.and_then(|name| profiles.of("sso-session", name, key)).or_else(|| profiles.get(profile, key));
-    let lacking = |key: &str| Box::new(Failure::new(format!("the profile `{profile}` lacks `{key}`")).hint("run `aws configure sso`"));
+    let of_both = |key: &str| {
+        session
+            .and_then(|name| profiles.of("sso-session", name, key))
+            .or_else(|| profiles.get(profile, key))
+    };
+    let lacking = |key: &str| {
+        Box::new(
+            Failure::new(format!("the profile `{profile}` lacks `{key}`"))
+                .hint("run `aws configure sso`"),
+        )
+    };
     let start = of_both("sso_start_url").ok_or_else(|| lacking("sso_start_url"))?;
     let region = of_both("sso_region").ok_or_else(|| lacking("sso_region"))?;
-    let account = profiles.get(profile, "sso_account_id").ok_or_else(|| lacking("sso_account_id"))?;
+    let account =
+        profiles.get(profile, "sso_account_id").ok_or_else(|| lacking("sso_account_id"))?;
     let role = profiles.get(profile, "sso_role_name").ok_or_else(|| lacking("sso_role_name"))?;
 
     let again = |why: &str| {
-        Box::new(Failure::new(format!("{why} of the profile `{profile}`")).hint(format!("run `aws sso login --profile {profile}`")))
+        Box::new(
+            Failure::new(format!("{why} of the profile `{profile}`"))
+                .hint(format!("run `aws sso login --profile {profile}`")),
+        )
     };
     let name = digest::hex("sha1", session.unwrap_or(start).as_bytes()).unwrap_or_default();
     let text = std::fs::read_to_string(around.path(&format!("~/.aws/sso/cache/{name}.json")))
         .map_err(|_| again("nobody is signed in with the single sign-on"))?;
-    let known: serde_json::Value = serde_json::from_str(&text).map_err(|_| again("the file of the login is damaged"))?;
-    let field = |name: &str| known.get(name).and_then(serde_json::Value::as_str).unwrap_or_default();
+    let known: serde_json::Value =
+        serde_json::from_str(&text).map_err(|_| again("the file of the login is damaged"))?;
+    let field =
+        |name: &str| known.get(name).and_then(serde_json::Value::as_str).unwrap_or_default();
     // Timestamps such as `2026-11-21T04:54:01Z` can be compared as strings.
     let now = Moment::at(signature::now(), 0).stamp().replace(' ', "T");
     if field("accessToken").is_empty() || field("expiresAt") < now.as_str() {
         return Err(again("the login has expired"));
     }
     let portal = match endpoint("sso", region, profile, profiles, around) {
-        url if url.starts_with("https://sso.") => url.replacen("https://sso.", "https://portal.sso.", 1),
+        url if url.starts_with("https://sso.") => {
+            url.replacen("https://sso.", "https://portal.sso.", 1)
+        }
         url => url,
     };
-    let url = format!("{portal}/federation/credentials?account_id={}&role_name={}", signature::encoded(account), signature::encoded(role));
+    let url = format!(
+        "{portal}/federation/credentials?account_id={}&role_name={}",
+        signature::encoded(account),
+        signature::encoded(role)
+    );
     let headers = vec![("x-amz-sso_bearer_token".to_owned(), field("accessToken").to_owned())];
     let answer = patience::ask(&Request { headers, ..Request::get(&url) }, around, |_| false)?;
     match answer.status {
         Some(200) => {}
         Some(401) => return Err(again("the login has expired")),
         status => {
-            let failure = Failure::new(format!("the single sign-on gives no credentials for the role `{role}` in the account {account}"));
-            return Err(Box::new(failure.note(format!("{} {}", status.unwrap_or_default(), String::from_utf8_lossy(&answer.body)))));
+            let failure = Failure::new(format!(
+                "the single sign-on gives no credentials for the role `{role}` in the account {account}"
+            ));
+            return Err(Box::new(failure.note(format!(
+                "{} {}",
+                status.unwrap_or_default(),
+                String::from_utf8_lossy(&answer.body)
+            ))));
         }
     }
     let json = crate::json(&answer)?;
     let found = json.get("roleCredentials").and_then(|it| {
-        of_json(it, ["accessKeyId", "secretAccessKey", "sessionToken"], &format!("the single sign-on of the profile `{profile}`"))
+        of_json(
+            it,
+            ["accessKeyId", "secretAccessKey", "sessionToken"],
+            &format!("the single sign-on of the profile `{profile}`"),
+        )
     });
     found.ok_or_else(|| Box::new(Failure::new("the single sign-on's answer holds no credentials")))
 }

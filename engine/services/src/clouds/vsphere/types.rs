@@ -54,22 +54,27 @@ fn value(answer: &Answer, of: Id, declared: &str) -> Value {
         "integer" | "int" | "Int" | "long" | "Long" | "short" | "Short" | "byte" | "Byte" => {
             text().trim().parse().map_or_else(|_| Value::from(text()), Value::Int)
         }
-        "number" | "double" | "Double" | "float" | "Float" => text().trim().parse().map_or_else(|_| Value::from(text()), Value::Float),
+        "number" | "double" | "Double" | "float" | "Float" => {
+            text().trim().parse().map_or_else(|_| Value::from(text()), Value::Float)
+        }
         "boolean" | "Boolean" => Value::Bool(matches!(text().trim(), "true" | "1")),
         "time" | "dateTime" => Value::from(time(text().trim())),
-        "object" | "ManagedObjectReference" => {
-            Value::from(format!("vim.{}:{}", answer.attribute(of, "type").unwrap_or("ManagedObject"), text()))
-        }
+        "object" | "ManagedObjectReference" => Value::from(format!(
+            "vim.{}:{}",
+            answer.attribute(of, "type").unwrap_or("ManagedObject"),
+            text()
+        )),
         kind if TYPES.contains_key(kind) => Value::from(structure(answer, of, kind)),
         // A type from a newer API version: read its members as strings.
-        _ if answer.children(of).next().is_some() => {
-            Value::map(answer.children(of).map(|(name, id)| (name.to_owned(), value(answer, id, "text"))))
-        }
+        _ if answer.children(of).next().is_some() => Value::map(
+            answer.children(of).map(|(name, id)| (name.to_owned(), value(answer, id, "text"))),
+        ),
         _ => Value::from(text()),
     }
 }
 
-/// Converts a data object to a dictionary with every member of its type; absent ones are null or an empty list.
+/// Converts a data object to a dictionary with every member of its type; absent ones are null or an
+/// empty list.
 fn structure(answer: &Answer, of: Id, kind: &str) -> Map {
     let mut data = Map::default();
     let mut kinds = HashMap::new();
@@ -109,7 +114,10 @@ mod tests {
             assert!(base.is_none_or(|base| TYPES.contains_key(base)), "{name}");
             for (member, kind) in own {
                 let kind = kind.trim_end_matches('*');
-                assert!(simple.contains(&kind) || TYPES.contains_key(kind), "{name}.{member}: {kind}");
+                assert!(
+                    simple.contains(&kind) || TYPES.contains_key(kind),
+                    "{name}.{member}: {kind}"
+                );
             }
         }
     }
@@ -121,7 +129,10 @@ mod tests {
         let answer = Answer::read(text.as_bytes()).unwrap();
         let found = property(&answer, answer.root()).to_json();
         assert_eq!(found[0]["ipAddress"], serde_json::json!(["10.0.0.1"]));
-        assert_eq!((&found[0]["connected"], &found[0]["deviceConfigId"]), (&true.into(), &4000.into()));
+        assert_eq!(
+            (&found[0]["connected"], &found[0]["deviceConfigId"]),
+            (&true.into(), &4000.into())
+        );
         assert!(found[0]["macAddress"].is_null());
         assert_eq!(time("2026-12-23T03:14:15.8671279Z"), "2026-12-23T03:14:15.867127Z");
         assert_eq!(time("2026-12-23T03:14:15Z"), "2026-12-23T03:14:15Z");

@@ -52,7 +52,8 @@ fn not_boolean(value: &Value) -> String {
     format!("The value '{value}' is not a valid boolean. Valid booleans include: {known}")
 }
 
-/// Converts a boolean, a whole float or a numeric string to an integer, or returns Ansible's error message.
+/// Converts a boolean, a whole float or a numeric string to an integer, or returns Ansible's error
+/// message.
 fn int(value: &Value) -> Result<Value, String> {
     let converted = match value.reveal() {
         Value::Int(_) => return Ok(value.clone()),
@@ -60,7 +61,9 @@ fn int(value: &Value) -> Result<Value, String> {
         Value::Float(f) if f.fract() == 0.0 => Some(*f as i64),
         Value::Str(text) => {
             let text = text.trim();
-            text.parse().ok().or_else(|| text.parse::<f64>().ok().filter(|f| f.fract() == 0.0).map(|f| f as i64))
+            text.parse()
+                .ok()
+                .or_else(|| text.parse::<f64>().ok().filter(|f| f.fract() == 0.0).map(|f| f as i64))
         }
         _ => None,
     };
@@ -83,7 +86,8 @@ fn float(value: &Value) -> Option<Value> {
     }
 }
 
-/// Converts a value to a list: a string is split at commas, and a number becomes a list of one string.
+/// Converts a value to a list: a string is split at commas, and a number becomes a list of one
+/// string.
 fn list(value: &Value) -> Option<Value> {
     match value.reveal() {
         Value::List(_) => Some(value.clone()),
@@ -98,13 +102,16 @@ fn dict(value: &Value, cannot: &str) -> Result<Value, String> {
     let unreadable = || "dictionary requested, could not parse JSON or key=value".to_owned();
     match value.reveal() {
         Value::Map(_) => Ok(value.reveal().clone()),
-        Value::Str(text) if text.trim_start().starts_with('{') => match serde_json::from_str::<serde_json::Value>(text) {
-            Ok(json @ serde_json::Value::Object(_)) => Ok(Value::from_json(&json)),
-            _ => Err("unable to evaluate string as dictionary".into()),
-        },
+        Value::Str(text) if text.trim_start().starts_with('{') => {
+            match serde_json::from_str::<serde_json::Value>(text) {
+                Ok(json @ serde_json::Value::Object(_)) => Ok(Value::from_json(&json)),
+                _ => Err("unable to evaluate string as dictionary".into()),
+            }
+        }
         Value::Str(text) if text.contains('=') => {
             let words = text.split([',', ' ']).map(str::trim).filter(|w| !w.is_empty());
-            let pairs = words.map(|w| w.split_once('=').map(|(k, v)| (Value::str(k), Value::str(v))));
+            let pairs =
+                words.map(|w| w.split_once('=').map(|(k, v)| (Value::str(k), Value::str(v))));
             pairs.collect::<Option<Map>>().map(Value::from).ok_or_else(unreadable)
         }
         Value::Str(_) => Err(unreadable()),
@@ -118,6 +125,9 @@ fn size(value: &Value) -> Option<Value> {
     let number = text.trim_end_matches(|c: char| c.is_ascii_alphabetic());
     let unit = text[number.len()..].trim();
     let known = unit.is_empty()
-        || matches!(unit.chars().next().map(|c| c.to_ascii_uppercase()), Some('B' | 'K' | 'M' | 'G' | 'T' | 'P' | 'E' | 'Z' | 'Y'));
+        || matches!(
+            unit.chars().next().map(|c| c.to_ascii_uppercase()),
+            Some('B' | 'K' | 'M' | 'G' | 'T' | 'P' | 'E' | 'Z' | 'Y')
+        );
     (known && number.trim().parse::<f64>().is_ok()).then(|| value.clone())
 }

@@ -18,10 +18,13 @@ pub(crate) fn set_stats(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionResul
         return Ok(ActionResult::failed("The 'data' option needs to be a dictionary/hash"));
     };
     if let Some(name) = data.keys().map(Value::to_string).find(|name| !is_variable_name(name)) {
-        let error = Diagnostic::input(format!("`{name}` cannot be the name of a variable")).at(&ctx.task.action.place);
+        let error = Diagnostic::input(format!("`{name}` cannot be the name of a variable"))
+            .at(&ctx.task.action.place);
         return Err(Box::new(error.said(format!("Invalid variable name '{name}'."))));
     }
-    let flag = |name: &str, default| args.get(name).map_or(default, |v| bool::from_value(v).unwrap_or(false));
+    let flag = |name: &str, default| {
+        args.get(name).map_or(default, |v| bool::from_value(v).unwrap_or(false))
+    };
     let (per_host, aggregate) = (flag("per_host", false), flag("aggregate", true));
     let owner = per_host.then(|| ctx.host.to_string());
     let mut stats = crate::vars::lock(&ctx.run.stats);
@@ -35,11 +38,16 @@ pub(crate) fn set_stats(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionResul
             None => drop(kept.insert(name.clone(), value.clone())),
         }
     }
-    let said = Value::map([("data", data.clone().into()), ("per_host", Value::Bool(per_host)), ("aggregate", Value::Bool(aggregate))]);
+    let said = Value::map([
+        ("data", data.clone().into()),
+        ("per_host", Value::Bool(per_host)),
+        ("aggregate", Value::Bool(aggregate)),
+    ]);
     Ok(ActionResult::ok(Map::from_iter([(Value::from("ansible_stats"), said)])))
 }
 
-/// Returns true if the text is a valid variable name: ASCII letters, digits and underscores, not starting with a digit.
+/// Returns true if the text is a valid variable name: ASCII letters, digits and underscores, not
+/// starting with a digit.
 fn is_variable_name(name: &str) -> bool {
     let mut letters = name.chars();
     let starts = letters.next().is_some_and(|c| c.is_ascii_alphabetic() || c == '_');
@@ -52,9 +60,13 @@ fn combine(old: &Value, new: &Value) -> Value {
     match (old.reveal(), new.reveal()) {
         (Value::Int(a), Value::Int(b)) => a.checked_add(*b).map_or_else(|| new.clone(), Value::Int),
         (Value::Float(a), Value::Float(b)) => Value::Float(a + b),
-        (Value::Str(a), Value::Str(b)) if !old.has_secret() && !new.has_secret() => Value::from(format!("{a}{b}")),
+        (Value::Str(a), Value::Str(b)) if !old.has_secret() && !new.has_secret() => {
+            Value::from(format!("{a}{b}"))
+        }
         (Value::List(a), Value::List(b)) => Value::list(a.iter().chain(b.iter()).cloned()),
-        (Value::Map(a), Value::Map(b)) => Value::from(a.iter().chain(b.iter()).map(|(k, v)| (k.clone(), v.clone())).collect::<Map>()),
+        (Value::Map(a), Value::Map(b)) => Value::from(
+            a.iter().chain(b.iter()).map(|(k, v)| (k.clone(), v.clone())).collect::<Map>(),
+        ),
         _ => new.clone(),
     }
 }
@@ -68,7 +80,11 @@ mod tests {
         for (old, new, both) in [
             (Value::Int(10), Value::Int(15), Value::Int(25)),
             (Value::str("a"), Value::str("b"), Value::str("ab")),
-            (Value::list([Value::Int(1)]), Value::list([Value::Int(2)]), Value::list([Value::Int(1), Value::Int(2)])),
+            (
+                Value::list([Value::Int(1)]),
+                Value::list([Value::Int(2)]),
+                Value::list([Value::Int(1), Value::Int(2)]),
+            ),
             (Value::str("a"), Value::Int(1), Value::Int(1)),
         ] {
             assert_eq!(combine(&old, &new), both);

@@ -37,7 +37,10 @@ pub(super) fn mark_unknown(facts: &mut Map) {
     {
         let entry = |(name, value): (&Value, &Value)| {
             let is_stable = name.as_str().is_some_and(|name| TIME_ZONE.contains(&name));
-            (name.clone(), if is_stable { value.clone() } else { Value::unknown("the current time") })
+            (
+                name.clone(),
+                if is_stable { value.clone() } else { Value::unknown("the current time") },
+            )
         };
         *date_time = entries.iter().map(entry).collect::<Map>().into();
     }
@@ -47,7 +50,9 @@ pub(super) fn mark_unknown(facts: &mut Map) {
 fn with_unknown(value: &Value, path: &[&str], fact: &str) -> Value {
     match (path, value) {
         ([], _) => Value::unknown(format!("the fact {fact}")),
-        (["*", rest @ ..], Value::List(items)) => Value::list(items.iter().map(|item| with_unknown(item, rest, fact))),
+        (["*", rest @ ..], Value::List(items)) => {
+            Value::list(items.iter().map(|item| with_unknown(item, rest, fact)))
+        }
         ([name, rest @ ..], Value::Map(entries)) => {
             let mut entries = Map::clone(entries);
             if let Some(entry) = entries.get_mut(*name) {

@@ -1,4 +1,5 @@
-//! Runs the handlers that the tasks of pruned resources notified, so that a service stops using a removed file.
+//! Runs the handlers that the tasks of pruned resources notified, so that a service stops using a
+//! removed file.
 
 use crate::apply::play;
 use crate::apply::run::Run;
@@ -28,7 +29,11 @@ impl Notifications {
         let batches = std::mem::take(&mut *lock(&run.finished_batches));
         let mut batches_by_host: HashMap<String, Vec<usize>> = HashMap::default();
         for (index, (batch, _)) in batches.iter().enumerate() {
-            batch.instance.batch.iter().for_each(|host| batches_by_host.entry(host.clone()).or_default().push(index));
+            batch
+                .instance
+                .batch
+                .iter()
+                .for_each(|host| batches_by_host.entry(host.clone()).or_default().push(index));
         }
         Notifications { batches, batches_by_host, notified: Mutex::default() }
     }
@@ -37,22 +42,36 @@ impl Notifications {
     /// play may have been renamed since.
     fn batch_of(&self, run: &Run, host: &str, (play, handler): &(String, String)) -> Option<usize> {
         let own = self.batches_by_host.get(host)?.iter().copied();
-        let with_handler = own.filter(|index| !self.batches[*index].0.handlers_called(run, handler).is_empty());
+        let with_handler =
+            own.filter(|index| !self.batches[*index].0.handlers_called(run, handler).is_empty());
         with_handler.max_by_key(|index| self.batches[*index].0.instance.name == *play)
     }
 
-    /// Returns the handlers that the host must record before it removes these orphans, in case the run is interrupted.
+    /// Returns the handlers that the host must record before it removes these orphans, in case the
+    /// run is interrupted.
     pub(super) fn pending(&self, run: &Run, host: &str, orphans: &[Orphan]) -> Vec<PendingHandler> {
-        let handlers: IndexSet<&(String, String)> = orphans.iter().filter(|_| run.live).flat_map(|orphan| &orphan.handlers).collect();
+        let handlers: IndexSet<&(String, String)> =
+            orphans.iter().filter(|_| run.live).flat_map(|orphan| &orphan.handlers).collect();
         let pending = |handler: &(String, String)| {
             let play = self.batches[self.batch_of(run, host, handler)?].0.instance.name.clone();
-            Some(PendingHandler { host: host.to_owned(), play, handler: handler.1.clone(), run: run.written_run().to_owned() })
+            Some(PendingHandler {
+                host: host.to_owned(),
+                play,
+                handler: handler.1.clone(),
+                run: run.written_run().to_owned(),
+            })
         };
         handlers.into_iter().filter_map(pending).collect()
     }
 
     /// Notifies the handlers of a removed orphan, and warns about those that no longer exist.
-    pub(super) fn notify(&self, run: &Run, host: &str, orphan: &Orphan, warnings: &GroupedWarnings) {
+    pub(super) fn notify(
+        &self,
+        run: &Run,
+        host: &str,
+        orphan: &Orphan,
+        warnings: &GroupedWarnings,
+    ) {
         for handler in &orphan.handlers {
             let (_, name) = handler;
             match self.batch_of(run, host, handler) {
@@ -74,7 +93,9 @@ impl Notifications {
         let notified = std::mem::take(&mut *lock(&self.notified));
         for (index, mut hosts) in notified {
             let (batch, flush) = &self.batches[index];
-            hosts.retain(|host, _| !run.stopped() && matches!(run.progress.gone(host), None | Some(HostExit::Ended)));
+            hosts.retain(|host, _| {
+                !run.stopped() && matches!(run.progress.gone(host), None | Some(HostExit::Ended))
+            });
             hosts.sort_keys();
             if !hosts.is_empty() {
                 play::run_handlers(&run, batch, flush, &hosts).await;

@@ -22,12 +22,17 @@ pub(super) struct LedgerOrphans {
 }
 
 impl Run {
-    /// Returns a host's orphans. Returns none, with a warning, if the run was incomplete there or a ledger cannot be read. The latter also
-    /// fails the host.
-    pub(super) async fn find_orphans(&self, host: &str, warnings: &GroupedWarnings) -> Vec<LedgerOrphans> {
+    /// Returns a host's orphans. Returns none, with a warning, if the run was incomplete there or a
+    /// ledger cannot be read. The latter also fails the host.
+    pub(super) async fn find_orphans(
+        &self,
+        host: &str,
+        warnings: &GroupedWarnings,
+    ) -> Vec<LedgerOrphans> {
         let Some(report) = self.report_of(host) else { return Vec::new() };
         if self.stopped() || report.run.hosts.iter().any(|own| !own.complete) {
-            let has_unknown_tasks = !self.live && self.progress.counts_of(host).is_some_and(|(counts, _)| counts.undecided > 0);
+            let has_unknown_tasks = !self.live
+                && self.progress.counts_of(host).is_some_and(|(counts, _)| counts.undecided > 0);
             let warning = if has_unknown_tasks {
                 "some tasks are known only after apply, so the plan cannot show what is no longer declared"
             } else {
@@ -38,14 +43,22 @@ impl Run {
         }
         self.search_ledgers(host, &report, warnings).await.unwrap_or_else(|error| {
             let has_failed = error.kind == Kind::Failed;
-            self.progress.leave(host, if has_failed { HostExit::Failed } else { HostExit::Unreachable });
-            self.progress.count(host, |counts| if has_failed { counts.failed += 1 } else { counts.unreachable += 1 });
+            self.progress
+                .leave(host, if has_failed { HostExit::Failed } else { HostExit::Unreachable });
+            self.progress.count(host, |counts| {
+                if has_failed { counts.failed += 1 } else { counts.unreachable += 1 }
+            });
             warnings.add(host, format!("nothing is pruned: {}", error.summary));
             Vec::new()
         })
     }
 
-    async fn search_ledgers(&self, host: &str, report: &RunReport, warnings: &GroupedWarnings) -> Result<Vec<LedgerOrphans>> {
+    async fn search_ledgers(
+        &self,
+        host: &str,
+        report: &RunReport,
+        warnings: &GroupedWarnings,
+    ) -> Result<Vec<LedgerOrphans>> {
         let mut ledgers = self.inspect_ledgers(host, report, warnings).await?;
         // Root is last, because it may remove the other users and the directories that contain
         // their files.
@@ -53,29 +66,47 @@ impl Run {
         // In a plan, an agent sees only the tasks that it planned itself, even if it shares its
         // ledger with another agent.
         let read: Vec<Login> = ledgers.iter().map(|(login, _)| login.clone()).collect();
-        let is_available =
-            |login: &Login| read.contains(login) || self.remotes.ways(host).iter().any(|(connection, _)| *connection == login.0);
-        let logins: IndexSet<Login> = read.iter().cloned().chain(self.ledger_use.logins(host)).filter(is_available).collect();
+        let is_available = |login: &Login| {
+            read.contains(login)
+                || self.remotes.ways(host).iter().any(|(connection, _)| *connection == login.0)
+        };
+        let logins: IndexSet<Login> =
+            read.iter().cloned().chain(self.ledger_use.logins(host)).filter(is_available).collect();
         let mut all = Vec::new();
         for (login, Inspection { mut orphans, managed, secrets, .. }) in ledgers {
             for other in logins.iter().filter(|other| **other != login) {
                 if !orphans.is_empty() {
-                    let needed: HashSet<usize> = self.query(other, &Query::Needed(report.clone(), orphans.clone())).await?;
+                    let needed: HashSet<usize> =
+                        self.query(other, &Query::Needed(report.clone(), orphans.clone())).await?;
                     // An orphan that is kept for another reason is still reported.
                     let is_orphan = |(index, orphan): &(usize, Orphan)| {
-                        !needed.contains(index) || orphan.retention.as_ref().is_some_and(|kept| !kept.is_final)
+                        !needed.contains(index)
+                            || orphan.retention.as_ref().is_some_and(|kept| !kept.is_final)
                     };
-                    orphans = orphans.into_iter().enumerate().filter(is_orphan).map(|(_, orphan)| orphan).collect();
+                    orphans = orphans
+                        .into_iter()
+                        .enumerate()
+                        .filter(is_orphan)
+                        .map(|(_, orphan)| orphan)
+                        .collect();
                 }
             }
-            let secret_names = orphans.iter().filter(|orphan| orphan.has_secret_name()).map(|orphan| &orphan.change_name);
+            let secret_names = orphans
+                .iter()
+                .filter(|orphan| orphan.has_secret_name())
+                .map(|orphan| &orphan.change_name);
             let redactor = Arc::new(Redactor::of_names(secrets.iter().chain(secret_names)));
             all.push(LedgerOrphans { login, orphans, managed, redactor });
         }
         Ok(all)
     }
 
-    async fn inspect_ledgers(&self, host: &str, report: &RunReport, warnings: &GroupedWarnings) -> Result<Vec<(Login, Inspection)>> {
+    async fn inspect_ledgers(
+        &self,
+        host: &str,
+        report: &RunReport,
+        warnings: &GroupedWarnings,
+    ) -> Result<Vec<(Login, Inspection)>> {
         let (connection, user) = self.way(host)?;
         let mut logins = self.remotes.ways(host);
         // The login user and the `become` user may also have ledgers, regardless of which users the
@@ -85,19 +116,24 @@ impl Run {
         let query = Query::Inspect(report.clone());
         let mut ledgers: Vec<(Login, Inspection)> = Vec::new();
         for login in logins {
-            if !ledgers
-                .iter()
-                .any(|(known, inspection)| *known == login || login.1.as_ref().is_some_and(|user| user.user == inspection.user))
-            {
+            if !ledgers.iter().any(|(known, inspection)| {
+                *known == login || login.1.as_ref().is_some_and(|user| user.user == inspection.user)
+            }) {
                 let inspection: Inspection = self.query(&login, &query).await?;
                 if ledgers.iter().all(|(_, known)| known.user != inspection.user) {
                     ledgers.push((login, inspection));
                 }
             }
         }
-        let mut users: BTreeSet<String> = ledgers.iter().flat_map(|(_, inspection)| inspection.users.clone()).collect();
+        let mut users: BTreeSet<String> =
+            ledgers.iter().flat_map(|(_, inspection)| inspection.users.clone()).collect();
         users.extend(report.users.iter().cloned());
-        users.extend(ledgers.iter().all(|(_, inspection)| inspection.root_has_ledger).then(|| "root".to_owned()));
+        users.extend(
+            ledgers
+                .iter()
+                .all(|(_, inspection)| inspection.root_has_ledger)
+                .then(|| "root".to_owned()),
+        );
         while let Some(user) = users.pop_first() {
             if ledgers.iter().any(|(_, inspection)| inspection.user == user) {
                 continue;

@@ -28,19 +28,28 @@ pub(crate) enum ModuleCall {
     },
     /// The call depends on this value, which is known only after apply.
     Unknown(String),
-    /// The `src` of `template` does not exist. Unlike other errors in a task, `failed_when` may override this one.
+    /// The `src` of `template` does not exist. Unlike other errors in a task, `failed_when` may
+    /// override this one.
     MissingTemplate(Box<Diagnostic>),
 }
 
 /// Replaces controller content with hashes. The host requests the content if it does not already
 /// have it.
-pub(crate) fn prepare(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, mut args: Map) -> Result<ModuleCall> {
+pub(crate) fn prepare(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    name: &str,
+    mut args: Map,
+) -> Result<ModuleCall> {
     for (key, _) in &args {
         let key = key.to_string();
         if key.starts_with('_') && key != "_raw_params" {
             let hint = Some("names that start with `_` are the program's own".to_string());
             let message = format!("`{name}` has no argument `{key}`");
-            return Err(at_argument(ctx, ArgumentError { argument: Some(key), message, hint, familiar: None }));
+            return Err(at_argument(
+                ctx,
+                ArgumentError { argument: Some(key), message, hint, familiar: None },
+            ));
         }
     }
     if let Some((message, familiar)) = check_src_and_dest(name, &args) {
@@ -58,15 +67,17 @@ pub(crate) fn prepare(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, mut 
         }
         _ => {}
     }
-    let remote = ["remote_src", "copy"].iter().find_map(|n| args.get(*n).map(|v| (*n, bool::from_value(v).unwrap_or(false))));
+    let remote = ["remote_src", "copy"]
+        .iter()
+        .find_map(|n| args.get(*n).map(|v| (*n, bool::from_value(v).unwrap_or(false))));
     let here = match remote {
         Some(("copy", copied)) => copied,
         Some((_, remote)) => !remote,
         None => true,
     };
     let source = args.get("src").map(|v| v.reveal().to_string());
-    let carried =
-        matches!(name, "copy" | "binary" | "uri") || name == "unarchive" && !source.as_deref().unwrap_or_default().contains("://");
+    let carried = matches!(name, "copy" | "binary" | "uri")
+        || name == "unarchive" && !source.as_deref().unwrap_or_default().contains("://");
     if let (Some(source), true, true) = (source, here, carried) {
         if let Some(what) = args.get("src").and_then(Value::first_unknown) {
             return Ok(ModuleCall::Unknown(what.to_string()));
@@ -78,8 +89,17 @@ pub(crate) fn prepare(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, mut 
     }
     if args.get("content").is_some_and(Value::has_secret) || scope.hidden {
         secret(name, &mut args);
-        let node = ctx.task.action.args.iter().find(|(written, _)| written == "content").filter(|_| name == "copy" && !scope.hidden);
-        add_redacted_content(&mut args, node.and_then(|(_, node)| ctx.run.templates.sketch(node, &scope.shared())));
+        let node = ctx
+            .task
+            .action
+            .args
+            .iter()
+            .find(|(written, _)| written == "content")
+            .filter(|_| name == "copy" && !scope.hidden);
+        add_redacted_content(
+            &mut args,
+            node.and_then(|(_, node)| ctx.run.templates.sketch(node, &scope.shared())),
+        );
     }
     Ok(ModuleCall::Ready { module: name.to_string(), args })
 }
@@ -87,21 +107,34 @@ pub(crate) fn prepare(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, mut 
 /// Checks for missing or conflicting `src`, `dest` and `content`. Returns the error as both the
 /// engine's message and Ansible's.
 fn check_src_and_dest(name: &str, args: &Map) -> Option<(String, &'static str)> {
-    let given = |key: &str| args.get(key).is_some_and(|v| !matches!(v.reveal(), Value::Null) && v.as_str() != Some(""));
+    let given = |key: &str| {
+        args.get(key).is_some_and(|v| !matches!(v.reveal(), Value::Null) && v.as_str() != Some(""))
+    };
     let content = args.get("content").is_some_and(|v| !matches!(v.reveal(), Value::Null));
     match name {
-        "copy" if given("src") && content => {
-            Some(("`copy` takes either `src` or `content`, not both".into(), "src and content are mutually exclusive"))
+        "copy" if given("src") && content => Some((
+            "`copy` takes either `src` or `content`, not both".into(),
+            "src and content are mutually exclusive",
+        )),
+        "copy" if !given("dest") => {
+            Some(("`copy` needs the argument `dest`".into(), "dest is required"))
         }
-        "copy" if !given("dest") => Some(("`copy` needs the argument `dest`".into(), "dest is required")),
-        "copy" if !given("src") && !content => Some(("`copy` needs `src` or `content`".into(), "src (or content) is required")),
+        "copy" if !given("src") && !content => {
+            Some(("`copy` needs `src` or `content`".into(), "src (or content) is required"))
+        }
         "template" if !given("src") || !given("dest") => {
             let missing = if given("src") { "dest" } else { "src" };
-            Some((format!("`template` needs the argument `{missing}`"), "src and dest are required"))
+            Some((
+                format!("`template` needs the argument `{missing}`"),
+                "src and dest are required",
+            ))
         }
         "unarchive" if !given("src") || !given("dest") => {
             let missing = if given("src") { "dest" } else { "src" };
-            Some((format!("`unarchive` needs the argument `{missing}`"), "src (or content) and dest are required"))
+            Some((
+                format!("`unarchive` needs the argument `{missing}`"),
+                "src (or content) and dest are required",
+            ))
         }
         _ => None,
     }
@@ -124,11 +157,19 @@ fn secret(name: &str, args: &mut Map) {
 /// Finds a file on the controller. As in Ansible, the role, task file and playbook directories are
 /// searched.
 fn find(ctx: &TaskContext<'_>, scope: &HostScope, kind: &str, name: &str) -> Result<PathBuf> {
-    let home = name.strip_prefix("~/").and_then(|rest| std::env::var_os("HOME").map(|home| Path::new(&home).join(rest)));
+    let home = name
+        .strip_prefix("~/")
+        .and_then(|rest| std::env::var_os("HOME").map(|home| Path::new(&home).join(rest)));
     let wanted = home.unwrap_or_else(|| PathBuf::from(name));
     let folders = scope.search_path(kind);
-    let found = match planned::first(folders.iter().map(|dir| dir.join(&wanted)).chain([wanted.clone()]), false) {
-        Found::There(path) if planned::content(&path).is_ok_and(|content| content.is_none()) && planned::is_changed_below(&path) => {
+    let found = match planned::first(
+        folders.iter().map(|dir| dir.join(&wanted)).chain([wanted.clone()]),
+        false,
+    ) {
+        Found::There(path)
+            if planned::content(&path).is_ok_and(|content| content.is_none())
+                && planned::is_changed_below(&path) =>
+        {
             let why = format!("what is in {}, which tasks before it change", path.display());
             return Err(Box::new(Diagnostic::new(Kind::Unknown, why)));
         }
@@ -149,7 +190,8 @@ fn find(ctx: &TaskContext<'_>, scope: &HostScope, kind: &str, name: &str) -> Res
     })
 }
 
-/// For a `form-multipart` body of `uri`, adds the content hash of each controller file that a part names by `filename`.
+/// For a `form-multipart` body of `uri`, adds the content hash of each controller file that a part
+/// names by `filename`.
 fn attach_form_files(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Result<()> {
     if args.get("body_format").and_then(Value::as_str) != Some("form-multipart") {
         return Ok(());
@@ -157,11 +199,19 @@ fn attach_form_files(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -
     let Some(body) = args.get("body").and_then(Value::as_map) else { return Ok(()) };
     let mut body = body.clone();
     for part in body.values_mut() {
-        let Some(fields) = part.as_map().filter(|fields| !fields.contains_key("content")) else { continue };
-        let Some(name) = fields.get("filename").filter(|name| name.first_unknown().is_none()) else { continue };
+        let Some(fields) = part.as_map().filter(|fields| !fields.contains_key("content")) else {
+            continue;
+        };
+        let Some(name) = fields.get("filename").filter(|name| name.first_unknown().is_none())
+        else {
+            continue;
+        };
         let path = find(ctx, scope, "files", &name.reveal().to_string())?;
         let mut fields = fields.clone();
-        fields.insert("_blob".into(), Uploads { ctx, decrypt: true, encrypted: false }.file(&path)?.into());
+        fields.insert(
+            "_blob".into(),
+            Uploads { ctx, decrypt: true, encrypted: false }.file(&path)?.into(),
+        );
         *part = fields.into();
     }
     args.insert("body".into(), body.into());
@@ -201,11 +251,21 @@ struct FileMetadata {
 impl FileMetadata {
     fn of(path: &Path) -> Result<FileMetadata> {
         match std::fs::metadata(path) {
-            Ok(found) => Ok(FileMetadata { mode: found.permissions().mode() & 0o7777, uid: found.uid(), mtime: found.mtime() }),
+            Ok(found) => Ok(FileMetadata {
+                mode: found.permissions().mode() & 0o7777,
+                uid: found.uid(),
+                mtime: found.mtime(),
+            }),
             // The file exists only in the plan. It will be owned by the user who runs the plan.
             Err(_) if matches!(planned::content(path), Ok(Some(_))) => {
-                let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).map_or(0, |d| d.as_secs());
-                Ok(FileMetadata { mode: 0o644, uid: rustix::process::geteuid().as_raw(), mtime: now.cast_signed() })
+                let now = std::time::SystemTime::now()
+                    .duration_since(std::time::UNIX_EPOCH)
+                    .map_or(0, |d| d.as_secs());
+                Ok(FileMetadata {
+                    mode: 0o644,
+                    uid: rustix::process::geteuid().as_raw(),
+                    mtime: now.cast_signed(),
+                })
             }
             Err(error) => Err(unreadable(path, &error)),
         }
@@ -258,7 +318,9 @@ fn starts_encrypted(path: &Path) -> bool {
 /// result, or the unknown value that it depends on.
 fn template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<ModuleCall> {
     let Some(source) = args.shift_remove("src") else {
-        return Err(Box::new(Diagnostic::input("`template` needs the argument `src`").at(&ctx.task.action.place)));
+        return Err(Box::new(
+            Diagnostic::input("`template` needs the argument `src`").at(&ctx.task.action.place),
+        ));
     };
     if let Some(what) = source.first_unknown() {
         return Ok(ModuleCall::Unknown(what.to_string()));
@@ -282,14 +344,21 @@ fn template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<M
     if rendered.has_secret() || scope.hidden {
         secret("copy", &mut args);
     }
-    let encoding = args.shift_remove("output_encoding").map(|v| v.reveal().to_string()).unwrap_or_default();
+    let encoding =
+        args.shift_remove("output_encoding").map(|v| v.reveal().to_string()).unwrap_or_default();
     let contents = ctx.run.remotes.contents();
     let blob = match rendered.reveal() {
         Value::Str(text) if encoding.is_empty() => contents.keep_text(text),
-        other => contents.keep(language::template::encoded(&other.to_string(), &encoding).map_err(|e| e.at(&ctx.task.action.place))?),
+        other => contents.keep(
+            language::template::encoded(&other.to_string(), &encoding)
+                .map_err(|e| e.at(&ctx.task.action.place))?,
+        ),
     };
     args.insert("_blob".into(), blob.into());
-    args.insert("_source_name".into(), path.file_name().unwrap_or_default().to_string_lossy().into_owned().into());
+    args.insert(
+        "_source_name".into(),
+        path.file_name().unwrap_or_default().to_string_lossy().into_owned().into(),
+    );
     if args.get("mode").and_then(Value::as_str) == Some("preserve") {
         args.insert("_mode".into(), format!("{:04o}", FileMetadata::of(&path)?.mode).into());
     }
@@ -299,11 +368,21 @@ fn template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<M
 /// Renders the template `source`, found at `path`, and removes the Jinja options from `args`.
 /// Returns the result and, if it is unknown or secret but may be shown in part, a version with
 /// placeholders and redactions.
-fn render(ctx: &TaskContext<'_>, scope: &HostScope, source: &str, path: &Path, args: &mut Map) -> Result<(Value, Option<String>)> {
+fn render(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    source: &str,
+    path: &Path,
+    args: &mut Map,
+) -> Result<(Value, Option<String>)> {
     let text = ctx.run.templates.vault().source(path)?;
     let mut locals = Map::default();
     let shown = std::path::absolute(path).unwrap_or_else(|_| path.to_owned()).display().to_string();
-    for (name, value) in [("template_path", shown.clone()), ("template_fullpath", shown), ("template_destpath", text_of(args, "dest"))] {
+    for (name, value) in [
+        ("template_path", shown.clone()),
+        ("template_fullpath", shown),
+        ("template_destpath", text_of(args, "dest")),
+    ] {
         locals.insert(name.into(), value.into());
     }
     if language::template::Scope::lookup(&**scope, "ansible_managed").is_none() {
@@ -312,33 +391,58 @@ fn render(ctx: &TaskContext<'_>, scope: &HostScope, source: &str, path: &Path, a
     let about = FileMetadata::of(path)?;
     locals.insert("template_uid".into(), about.uid.into());
     locals.insert("template_mtime".into(), about.mtime.into());
-    locals.insert("template_host".into(), rustix::system::uname().nodename().to_string_lossy().into_owned().into());
-    let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).map_or(0, |d| d.as_secs());
-    let now = if ctx.run.fleet.prediction.is_some() { Value::unknown("the current time") } else { now.into() };
+    locals.insert(
+        "template_host".into(),
+        rustix::system::uname().nodename().to_string_lossy().into_owned().into(),
+    );
+    let now = std::time::SystemTime::now()
+        .duration_since(std::time::UNIX_EPOCH)
+        .map_or(0, |d| d.as_secs());
+    let now = if ctx.run.fleet.prediction.is_some() {
+        Value::unknown("the current time")
+    } else {
+        now.into()
+    };
     locals.insert("template_run_date".into(), now);
     let scope = scope.with_locals(locals);
     let options = template_options(ctx, args)?;
     let rendered = ctx.run.templates.file(&text, &options, &scope.shared())?;
     if !scope.hidden {
-        ctx.run.host_secrets.keep_values(ctx.host, &Redactor::of_parts([&rendered], ctx.run.templates.vault()));
+        ctx.run
+            .host_secrets
+            .keep_values(ctx.host, &Redactor::of_parts([&rendered], ctx.run.templates.vault()));
     }
     let is_unknown = rendered.first_unknown().is_some();
-    let may_sketch = (is_unknown && !ctx.run.live || rendered.has_secret()) && !scope.hidden && !text.is_secret();
-    let sketch = if may_sketch { ctx.run.templates.sketch_file(&text, &options, &scope.shared()) } else { None };
+    let may_sketch = (is_unknown && !ctx.run.live || rendered.has_secret())
+        && !scope.hidden
+        && !text.is_secret();
+    let sketch = if may_sketch {
+        ctx.run.templates.sketch_file(&text, &options, &scope.shared())
+    } else {
+        None
+    };
     Ok((if text.is_secret() && !is_unknown { rendered.into_secret() } else { rendered }, sketch))
 }
 
 /// `k8s`: if `src` names a file in the role's or playbook's `files` directory, loads it as the
 /// definition. Any other `src` is a path on the host.
 fn load_k8s_definition(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Result<()> {
-    let Some(name) = args.get("src").filter(|name| name.first_unknown().is_none()).and_then(|name| name.reveal().as_str()) else {
+    let Some(name) = args
+        .get("src")
+        .filter(|name| name.first_unknown().is_none())
+        .and_then(|name| name.reveal().as_str())
+    else {
         return Ok(());
     };
-    let is_given = ["resource_definition", "definition", "inline"].iter().any(|name| args.contains_key(*name));
+    let is_given =
+        ["resource_definition", "definition", "inline"].iter().any(|name| args.contains_key(*name));
     if is_given || name.is_empty() || name.starts_with(['/', '~']) || name.contains("://") {
         return Ok(());
     }
-    let path = match planned::first(scope.search_path("files").iter().map(|folder| folder.join(name)), false) {
+    let path = match planned::first(
+        scope.search_path("files").iter().map(|folder| folder.join(name)),
+        false,
+    ) {
         Found::There(path) if path.is_file() => path,
         Found::Open(why) => return Err(Box::new(Diagnostic::new(Kind::Unknown, why))),
         _ => return Ok(()),
@@ -346,15 +450,25 @@ fn load_k8s_definition(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map)
     let text = ctx.run.templates.vault().source(&path)?;
     let definition = Value::str(text.text());
     args.shift_remove("src");
-    args.insert("definition".into(), if text.is_secret() { definition.into_secret() } else { definition });
+    args.insert(
+        "definition".into(),
+        if text.is_secret() { definition.into_secret() } else { definition },
+    );
     Ok(())
 }
 
 /// `k8s`: renders `template` into definitions.
 fn render_k8s_templates(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Result<()> {
-    let Some(templates) = args.shift_remove("template").filter(|given| !matches!(given.reveal(), Value::Null)) else { return Ok(()) };
+    let Some(templates) =
+        args.shift_remove("template").filter(|given| !matches!(given.reveal(), Value::Null))
+    else {
+        return Ok(());
+    };
     let wrong = |message: &str| Box::new(Diagnostic::input(message).at(&ctx.task.action.place));
-    if ["resource_definition", "definition", "inline", "src"].iter().any(|name| args.contains_key(*name)) {
+    if ["resource_definition", "definition", "inline", "src"]
+        .iter()
+        .any(|name| args.contains_key(*name))
+    {
         return Err(wrong("`k8s` takes one of `template`, `definition` and `src`"));
     }
     if templates.first_unknown().is_some() {
@@ -366,11 +480,17 @@ fn render_k8s_templates(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map
     let mut all = Vec::new();
     for template in templates.as_list().unwrap_or(std::slice::from_ref(templates)) {
         let mut options = template.reveal().as_map().cloned().unwrap_or_default();
-        let source = if options.is_empty() { template.reveal().to_string() } else { text_of(&options, "path") };
+        let source = if options.is_empty() {
+            template.reveal().to_string()
+        } else {
+            text_of(&options, "path")
+        };
         if source.is_empty() {
             return Err(wrong("`template` of `k8s` needs a `path`"));
         }
-        all.push(render(ctx, scope, &source, &find(ctx, scope, "templates", &source)?, &mut options)?.0);
+        all.push(
+            render(ctx, scope, &source, &find(ctx, scope, "templates", &source)?, &mut options)?.0,
+        );
     }
     args.insert("definition".into(), Value::list(all));
     Ok(())
@@ -385,7 +505,9 @@ fn template_options(ctx: &TaskContext<'_>, args: &mut Map) -> Result<Vec<(&'stat
     let mut options = Vec::new();
     for name in ["trim_blocks", "lstrip_blocks"] {
         if let Some(value) = args.shift_remove(name) {
-            let flag = bool::from_value(&value).map_err(|why| Diagnostic::input(format!("`{name}` {why}")).at(&ctx.task.action.place))?;
+            let flag = bool::from_value(&value).map_err(|why| {
+                Diagnostic::input(format!("`{name}` {why}")).at(&ctx.task.action.place)
+            })?;
             options.push((name, flag.to_string()));
         }
     }
@@ -406,9 +528,13 @@ fn template_options(ctx: &TaskContext<'_>, args: &mut Map) -> Result<Vec<(&'stat
     Ok(options)
 }
 
-/// Prepares `script`: looks up the first word of its command line as a controller file, and adds that file's content hash to `args`.
+/// Prepares `script`: looks up the first word of its command line as a controller file, and adds
+/// that file's content hash to `args`.
 fn script(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Result<()> {
-    let line = args.shift_remove("_raw_params").or_else(|| args.shift_remove("cmd")).unwrap_or_else(|| Value::str(""));
+    let line = args
+        .shift_remove("_raw_params")
+        .or_else(|| args.shift_remove("cmd"))
+        .unwrap_or_else(|| Value::str(""));
     let (hidden, line) = (line.has_secret(), line.reveal().to_string());
     let words = crate::transport::split_args(&line).map_err(|e| e.at(&ctx.task.action.place))?;
     let Some(file) = words.first() else {
@@ -419,8 +545,14 @@ fn script(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Result<()
     let decrypt = args.get("decrypt").is_none_or(|v| bool::from_value(v).unwrap_or(true));
     let blob = Uploads { ctx, decrypt, encrypted: false }.file(&path)?;
     args.insert("_blob".into(), blob.into());
-    args.insert("_source_name".into(), path.file_name().unwrap_or_default().to_string_lossy().into_owned().into());
-    args.insert("_raw_params".into(), if hidden { Value::from(line).into_secret() } else { line.into() });
+    args.insert(
+        "_source_name".into(),
+        path.file_name().unwrap_or_default().to_string_lossy().into_owned().into(),
+    );
+    args.insert(
+        "_raw_params".into(),
+        if hidden { Value::from(line).into_secret() } else { line.into() },
+    );
     Ok(())
 }
 

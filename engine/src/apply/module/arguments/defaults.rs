@@ -19,18 +19,31 @@ const DEFAULT_SHELL: &str = "/bin/sh";
 /// Completes a module's arguments. For `shell`, adds the shell selected by a variable or the
 /// configuration. For `package` and `service`, adds the defaults of the backend module, which a
 /// variable may also select.
-pub(crate) fn complete(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, mut args: Map) -> Result<Map> {
+pub(crate) fn complete(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    module: &str,
+    mut args: Map,
+) -> Result<Map> {
     if module == "shell" && !args.contains_key("executable") {
-        let shell = variable_value(ctx, scope, "ansible_shell_executable")?.filter(|shell| shell.as_str() != Some(DEFAULT_SHELL));
+        let shell = variable_value(ctx, scope, "ansible_shell_executable")?
+            .filter(|shell| shell.as_str() != Some(DEFAULT_SHELL));
         let shell = shell.or_else(|| ctx.run.more.shell.as_deref().map(Value::str));
-        args.extend(shell.filter(|shell| shell.as_str() != Some(DEFAULT_SHELL)).map(|shell| ("executable".into(), shell)));
+        args.extend(
+            shell
+                .filter(|shell| shell.as_str() != Some(DEFAULT_SHELL))
+                .map(|shell| ("executable".into(), shell)),
+        );
     }
     let (variable, fact) = match module {
         "package" => (Some("ansible_package_use"), "ansible_pkg_mgr"),
         "service" => (None, "ansible_service_mgr"),
         _ => return Ok(args),
     };
-    let own = args.get("use").filter(|v| !matches!(v, Value::Null) && v.as_str() != Some("auto")).cloned();
+    let own = args
+        .get("use")
+        .filter(|v| !matches!(v, Value::Null) && v.as_str() != Some("auto"))
+        .cloned();
     let chosen = match (own, variable) {
         (Some(own), _) => Some(own),
         (None, Some(variable)) => variable_value(ctx, scope, variable)?,
@@ -39,7 +52,11 @@ pub(crate) fn complete(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, m
     if let Some(chosen) = &chosen {
         args.insert("use".into(), chosen.clone());
     }
-    let Some(backing) = chosen.map_or_else(|| variable_value(ctx, scope, fact), |chosen| Ok(Some(chosen)))? else { return Ok(args) };
+    let Some(backing) =
+        chosen.map_or_else(|| variable_value(ctx, scope, fact), |chosen| Ok(Some(chosen)))?
+    else {
+        return Ok(args);
+    };
     let mut all = Map::default();
     for name in defaults_keys(crate::playbook::short_name(&backing.to_string())) {
         all.extend(defaults(ctx, scope, name)?);
@@ -73,7 +90,11 @@ fn defaults_apply_to(name: &str, called: &str, near: &Path) -> bool {
         return name.strip_prefix("ansible.legacy.").unwrap_or(name) == plain;
     }
     let is_full = |name: &str| name.split('.').count() > 2;
-    let are_apart = is_full(name) && is_full(called) && name != called && !known_module(name) && !known_module(called);
+    let are_apart = is_full(name)
+        && is_full(called)
+        && name != called
+        && !known_module(name)
+        && !known_module(called);
     short_name(name) == short_name(called) && !are_apart || is_same(name, called, near)
 }
 
@@ -84,11 +105,14 @@ pub(crate) fn defaults(ctx: &TaskContext<'_>, scope: &HostScope, called: &str) -
     let collections = ctx.inherited.collections();
     let nodes = ctx.inherited.others.get("module_defaults").into_iter().flatten();
     let dictionaries = nodes.flat_map(|node| node.as_list().unwrap_or(std::slice::from_ref(node)));
-    for (key, value) in dictionaries.flat_map(|dictionary| dictionary.as_map().unwrap_or_default()) {
+    for (key, value) in dictionaries.flat_map(|dictionary| dictionary.as_map().unwrap_or_default())
+    {
         let Some(name) = key.as_str() else { continue };
         let defaults = match name.strip_prefix("group/") {
             Some(group) if in_group(plain_name(called), group, &ctx.task.path, &collections) => {
-                of_groups.entry(group.strip_prefix("ansible.builtin.").unwrap_or(group)).or_default()
+                of_groups
+                    .entry(group.strip_prefix("ansible.builtin.").unwrap_or(group))
+                    .or_default()
             }
             None if defaults_apply_to(name, called, &ctx.task.path) => &mut own,
             _ => continue,

@@ -25,8 +25,19 @@ struct Walk<'a, 'b> {
 
 /// Lists a directory's contents under `prefix`. Symlinks are followed if `follow` is true, and
 /// otherwise kept as links. Dangling and cyclic links are always kept.
-pub(super) fn listing(uploads: &mut Uploads<'_>, folder: &Path, prefix: &Path, follow: bool) -> Result<Listing> {
-    let mut walk = Walk { uploads, root: folder, follow, above: Vec::new(), listing: ListingBuilder::default() };
+pub(super) fn listing(
+    uploads: &mut Uploads<'_>,
+    folder: &Path,
+    prefix: &Path,
+    follow: bool,
+) -> Result<Listing> {
+    let mut walk = Walk {
+        uploads,
+        root: folder,
+        follow,
+        above: Vec::new(),
+        listing: ListingBuilder::default(),
+    };
     walk.folder(folder, prefix)?;
     Ok(walk.listing.finish())
 }
@@ -36,7 +47,10 @@ pub(super) fn listing(uploads: &mut Uploads<'_>, folder: &Path, prefix: &Path, f
 pub(super) fn fragments(uploads: &mut Uploads<'_>, folder: &Path) -> Result<Value> {
     let listing = listing(uploads, folder, Path::new(""), true)?;
     let file = |listed: Listed<'_>| match listed.kind {
-        ListedKind::File { hash, .. } => Some(Value::map([("path", listed.path.display().to_string().into()), ("blob", Value::str(hash))])),
+        ListedKind::File { hash, .. } => Some(Value::map([
+            ("path", listed.path.display().to_string().into()),
+            ("blob", Value::str(hash)),
+        ])),
         _ => None,
     };
     Ok(Value::list(listing.entries().flatten().filter_map(file)))
@@ -71,33 +85,49 @@ impl Walk<'_, '_> {
             }
             let found = std::fs::metadata(&path).map_err(|e| unreadable(&path, &e))?;
             if !found.is_file() {
-                let error = Diagnostic::input(format!("cannot copy `{}`: it is neither a file nor a folder", path.display()));
+                let error = Diagnostic::input(format!(
+                    "cannot copy `{}`: it is neither a file nor a folder",
+                    path.display()
+                ));
                 return Err(Box::new(error));
             }
             let (hash, size) = self.uploads.sized(&path, found.len())?;
-            self.add(&Listed { path: inner, mode: found.permissions().mode() & 0o7777, kind: ListedKind::File { hash: &hash, size } })?;
+            self.add(&Listed {
+                path: inner,
+                mode: found.permissions().mode() & 0o7777,
+                kind: ListedKind::File { hash: &hash, size },
+            })?;
         }
         self.above.pop();
         Ok(())
     }
 
-    /// Returns a symbolic link's target if it is to be copied as a link: links are not followed, or this one dangles or forms a cycle.
+    /// Returns a symbolic link's target if it is to be copied as a link: links are not followed, or
+    /// this one dangles or forms a cycle.
     fn kept_link(&self, path: &Path) -> Option<PathBuf> {
         let target = std::fs::read_link(path).ok()?;
-        let is_kept = !self.follow || path.canonicalize().is_ok_and(|real| self.above.contains(&real)) || !path.exists();
+        let is_kept = !self.follow
+            || path.canonicalize().is_ok_and(|real| self.above.contains(&real))
+            || !path.exists();
         is_kept.then_some(target)
     }
 
-    /// Adds an entry to the listing, and fails if that exceeds `MAX_ENTRIES` entries or `MAX_LISTING_BYTES`.
+    /// Adds an entry to the listing, and fails if that exceeds `MAX_ENTRIES` entries or
+    /// `MAX_LISTING_BYTES`.
     fn add(&mut self, listed: &Listed<'_>) -> Result<()> {
         self.listing.add(listed);
         let (count, bytes) = self.listing.size();
         if count <= MAX_ENTRIES && bytes <= MAX_LISTING_BYTES {
             return Ok(());
         }
-        let error = Diagnostic::input(format!("the folder `{}` holds too much to be copied file by file", self.root.display()));
-        let most =
-            format!("at most {MAX_ENTRIES} files and folders, whose names and digests take no more than {} MiB", MAX_LISTING_BYTES >> 20);
+        let error = Diagnostic::input(format!(
+            "the folder `{}` holds too much to be copied file by file",
+            self.root.display()
+        ));
+        let most = format!(
+            "at most {MAX_ENTRIES} files and folders, whose names and digests take no more than {} MiB",
+            MAX_LISTING_BYTES >> 20
+        );
         Err(Box::new(error.note(most).hint("pack it and use `unarchive`, or use `synchronize`")))
     }
 }

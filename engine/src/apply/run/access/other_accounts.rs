@@ -14,8 +14,9 @@ use host::ledger::{DeclaredAccounts, Query};
 /// Each refused attempt counts towards limits such as fail2ban's five.
 const MAX_ACCOUNTS: usize = 3;
 
-/// Prints the accounts that have a shell and either SSH keys or sudo rights, those with the newest keys first. Each line has the age of the
-/// keys in seconds, the name, and `password` if the account has one and may run any command with sudo.
+/// Prints the accounts that have a shell and either SSH keys or sudo rights, those with the newest
+/// keys first. Each line has the age of the keys in seconds, the name, and `password` if the
+/// account has one and may run any command with sudo.
 const LIST_ACCOUNTS: &str = r#"PATH=$PATH:/usr/sbin:/sbin; now=$(date +%s)
 while IFS=: read -r name _ _ _ _ home shell; do
   case $shell in */nologin | */false | */sync) continue ;; esac
@@ -35,7 +36,11 @@ struct Account {
 impl Run {
     /// Returns an administrator account that accepts a new login, and the first of `ports` on which
     /// it does. `None` means the configured port.
-    pub(super) async fn other_account(&self, ways: &[Login], ports: &[Option<u16>]) -> Option<(String, Option<u16>)> {
+    pub(super) async fn other_account(
+        &self,
+        ways: &[Login],
+        ports: &[Option<u16>],
+    ) -> Option<(String, Option<u16>)> {
         let (connection, _) = ways.first().filter(|_| !ports.is_empty())?;
         for account in self.accounts(ways).await {
             for port in ports {
@@ -44,7 +49,13 @@ impl Run {
                 (ssh.user, ssh.port) = (Some(account.name.clone()), port.or(ssh.port));
                 let is_usable = self.is_administrator(&fresh, &account, ways).await;
                 self.remotes.reset(&fresh).await;
-                tracing::debug!(host = connection.host, user = account.name, ?port, is_usable, "tried another login");
+                tracing::debug!(
+                    host = connection.host,
+                    user = account.name,
+                    ?port,
+                    is_usable,
+                    "tried another login"
+                );
                 if is_usable {
                     return Some((account.name, *port));
                 }
@@ -57,17 +68,30 @@ impl Run {
     async fn accounts(&self, ways: &[Login]) -> Vec<Account> {
         for (connection, user) in ways {
             let own = connection.kind.ssh().and_then(|ssh| ssh.user.as_deref());
-            let Ok(Ok(output)) = tokio::time::timeout(TRY, self.list_accounts(connection, user.as_ref())).await else { continue };
-            let declared: DeclaredAccounts = self.query(&(connection.clone(), user.clone()), &Query::Accounts).await.unwrap_or_default();
+            let Ok(Ok(output)) =
+                tokio::time::timeout(TRY, self.list_accounts(connection, user.as_ref())).await
+            else {
+                continue;
+            };
+            let declared: DeclaredAccounts = self
+                .query(&(connection.clone(), user.clone()), &Query::Accounts)
+                .await
+                .unwrap_or_default();
             let account = |line: &str| {
                 let mut words = line.split_whitespace();
-                let has_new_keys = words.next()?.parse::<u64>().is_ok_and(|age| age <= self.started.elapsed().as_secs() + 1);
-                let name = words
-                    .next()
-                    .filter(|name| Some(*name) != own && !name.starts_with('-') && (has_new_keys || declared.contains(name)))?;
+                let has_new_keys = words
+                    .next()?
+                    .parse::<u64>()
+                    .is_ok_and(|age| age <= self.started.elapsed().as_secs() + 1);
+                let name = words.next().filter(|name| {
+                    Some(*name) != own
+                        && !name.starts_with('-')
+                        && (has_new_keys || declared.contains(name))
+                })?;
                 Some(Account { name: name.to_owned(), has_sudo_password: words.next().is_some() })
             };
-            let accounts: Vec<Account> = output.lines().filter_map(account).take(MAX_ACCOUNTS).collect();
+            let accounts: Vec<Account> =
+                output.lines().filter_map(account).take(MAX_ACCOUNTS).collect();
             if !accounts.is_empty() {
                 return accounts;
             }
@@ -75,15 +99,31 @@ impl Run {
         Vec::new()
     }
 
-    /// Uses the running agent, because the run may have taken away the sudo rights that a new session would need.
-    async fn list_accounts(&self, connection: &Connection, user: Option<&Become>) -> language::diagnostic::Result<String> {
+    /// Uses the running agent, because the run may have taken away the sudo rights that a new
+    /// session would need.
+    async fn list_accounts(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+    ) -> language::diagnostic::Result<String> {
         let args = [("_raw_params".into(), LIST_ACCOUNTS.into())].into_iter().collect();
-        let request = protocol::messages::Request { id: self.request_id(), module: "shell".into(), args, live: true, ..Default::default() };
+        let request = protocol::messages::Request {
+            id: self.request_id(),
+            module: "shell".into(),
+            args,
+            live: true,
+            ..Default::default()
+        };
         let response = self.remotes.run(connection, user, request).await?;
         Ok(response.returns.get("stdout").map(|text| text.reveal().to_string()).unwrap_or_default())
     }
 
-    async fn is_administrator(&self, connection: &Connection, account: &Account, ways: &[Login]) -> bool {
+    async fn is_administrator(
+        &self,
+        connection: &Connection,
+        account: &Account,
+        ways: &[Login],
+    ) -> bool {
         let prints = async |user: Option<&Become>, line: &str, expected: &str| {
             let output = tokio::time::timeout(TRY, self.remotes.raw(connection, user, line)).await;
             matches!(output, Ok(Ok(output)) if output.text().lines().any(|line| line.trim() == expected))
@@ -91,7 +131,10 @@ impl Run {
         if !prints(None, "id -un", &account.name).await {
             return false;
         }
-        let escalation = ways.iter().find_map(|(_, user)| user.clone()).or_else(|| self.becoming(&connection.host).ok());
+        let escalation = ways
+            .iter()
+            .find_map(|(_, user)| user.clone())
+            .or_else(|| self.becoming(&connection.host).ok());
         let root = escalation.map(|escalation| Become { user: "root".into(), ..escalation });
         account.has_sudo_password || prints(root.as_ref(), "id -u", "0").await
     }

@@ -1,7 +1,7 @@
 //! Decides when a failed host still runs its handlers under `force_handlers`.
 //!
-//! As in Ansible, it does so exactly once, in the implicit flush that ends the section in which it failed. A handler that fails in an
-//! implicit flush is the last one that the host runs.
+//! As in Ansible, it does so exactly once, in the implicit flush that ends the section in which it
+//! failed. A handler that fails in an implicit flush is the last one that the host runs.
 
 use crate::vars::lock;
 use std::collections::HashMap;

@@ -17,7 +17,8 @@ pub(crate) struct HandlerTable {
     entries: Vec<Entry>,
     /// The handler that runs last.
     last: Option<usize>,
-    /// Numbers of handlers that are not in the indexes yet. Names are rendered when they are first needed.
+    /// Numbers of handlers that are not in the indexes yet. Names are rendered when they are first
+    /// needed.
     unindexed: Vec<usize>,
     /// Numbers of handlers whose names could not be rendered yet.
     unnamed: Vec<usize>,
@@ -29,7 +30,8 @@ pub(crate) struct HandlerTable {
 struct Entry {
     step: Arc<Step>,
     name: Option<String>,
-    /// Consecutive handlers of one role or block form a group. A later group overrides an earlier one; within a group, the first wins.
+    /// Consecutive handlers of one role or block form a group. A later group overrides an earlier
+    /// one; within a group, the first wins.
     group: usize,
     /// The sort key for execution order.
     position: usize,
@@ -49,7 +51,12 @@ impl Definition {
     fn of(step: &Step, name: Option<String>) -> Option<Definition> {
         let task = step.task()?;
         let role = step.context.role.as_ref().map(|role| Arc::as_ptr(&role.role) as usize);
-        Some(Definition { file: task.path.clone(), line_and_column: (task.place.line as usize, task.place.column as usize), role, name })
+        Some(Definition {
+            file: task.path.clone(),
+            line_and_column: (task.place.line as usize, task.place.column as usize),
+            role,
+            name,
+        })
     }
 }
 
@@ -67,15 +74,19 @@ impl HandlerTable {
         entries.into_iter().map(|entry| &entry.step)
     }
 
-    /// Adds the handlers of an included role. If the role was included before, they replace the older ones, and move to the end.
+    /// Adds the handlers of an included role. If the role was included before, they replace the
+    /// older ones, and move to the end.
     pub(crate) fn include(&mut self, handlers: Vec<Handler>, render_name: RenderName<'_>) {
         for Handler { step } in handlers {
             self.index(render_name);
-            match Definition::of(&step, render_name(&step)).and_then(|definition| self.by_definition.get(&definition)) {
+            match Definition::of(&step, render_name(&step))
+                .and_then(|definition| self.by_definition.get(&definition))
+            {
                 Some(&number) => {
                     let (group, position) = self.place_at_end(&step, number);
                     let entry = &mut self.entries[number];
-                    (entry.step, entry.group, entry.position) = (numbered(&step, number), group, position);
+                    (entry.step, entry.group, entry.position) =
+                        (numbered(&step, number), group, position);
                 }
                 None => self.push(&step),
             }
@@ -90,13 +101,24 @@ impl HandlerTable {
         }
         self.index(render_name);
         let first_of_last_group = |numbers: &[usize]| {
-            numbers.iter().copied().max_by_key(|number| (self.entries[*number].group, std::cmp::Reverse(self.entries[*number].position)))
+            numbers.iter().copied().max_by_key(|number| {
+                (self.entries[*number].group, std::cmp::Reverse(self.entries[*number].position))
+            })
         };
-        let mut found: Vec<usize> = self.by_name.get(name).and_then(|numbers| first_of_last_group(numbers)).into_iter().collect();
-        let mut listeners: indexmap::IndexMap<Result<&str, usize>, Vec<usize>> = indexmap::IndexMap::new();
+        let mut found: Vec<usize> = self
+            .by_name
+            .get(name)
+            .and_then(|numbers| first_of_last_group(numbers))
+            .into_iter()
+            .collect();
+        let mut listeners: indexmap::IndexMap<Result<&str, usize>, Vec<usize>> =
+            indexmap::IndexMap::new();
         for &number in self.by_topic.get(name).into_iter().flatten() {
             // Listeners without a name all run.
-            listeners.entry(self.entries[number].name.as_deref().ok_or(number)).or_default().push(number);
+            listeners
+                .entry(self.entries[number].name.as_deref().ok_or(number))
+                .or_default()
+                .push(number);
         }
         found.extend(listeners.values().filter_map(|numbers| first_of_last_group(numbers)));
         found
@@ -111,19 +133,35 @@ impl HandlerTable {
 
     /// Makes the handler `number` the last one, and returns its group and position.
     fn place_at_end(&mut self, step: &Step, number: usize) -> (usize, usize) {
-        let parent = |step: &Step| (step.context.role.as_ref().map(Arc::as_ptr), step.context.sections.last().map(|section| section.block));
+        let parent = |step: &Step| {
+            (
+                step.context.role.as_ref().map(Arc::as_ptr),
+                step.context.sections.last().map(|section| section.block),
+            )
+        };
         let previous = self.last.replace(number).map(|last| &self.entries[last]);
-        previous.map_or((0, 0), |previous| (previous.group + usize::from(parent(&previous.step) != parent(step)), previous.position + 1))
+        previous.map_or((0, 0), |previous| {
+            (
+                previous.group + usize::from(parent(&previous.step) != parent(step)),
+                previous.position + 1,
+            )
+        })
     }
 
     fn index(&mut self, render_name: RenderName<'_>) {
         for number in std::mem::take(&mut self.unindexed) {
             self.index_name(number, render_name);
             let Entry { step, name, .. } = &self.entries[number];
-            self.by_definition.extend(Definition::of(step, name.clone()).map(|definition| (definition, number)));
+            self.by_definition
+                .extend(Definition::of(step, name.clone()).map(|definition| (definition, number)));
             let listen = step.task().and_then(|task| task.listen.as_ref());
-            let topics = listen.map_or(&[][..], |node| node.as_list().unwrap_or(std::slice::from_ref(node)));
-            for key in topics.iter().filter_map(Node::as_str).flat_map(|topic| with_role_prefixes(step, topic)) {
+            let topics =
+                listen.map_or(&[][..], |node| node.as_list().unwrap_or(std::slice::from_ref(node)));
+            for key in topics
+                .iter()
+                .filter_map(Node::as_str)
+                .flat_map(|topic| with_role_prefixes(step, topic))
+            {
                 self.by_topic.entry(key).or_default().push(number);
             }
         }
@@ -133,20 +171,26 @@ impl HandlerTable {
         let entry = &mut self.entries[number];
         entry.name = render_name(&entry.step);
         match &entry.name {
-            Some(name) => with_role_prefixes(&entry.step, name).for_each(|key| self.by_name.entry(key).or_default().push(number)),
-            None if entry.step.task().is_some_and(|task| task.name.is_some()) => self.unnamed.push(number),
+            Some(name) => with_role_prefixes(&entry.step, name)
+                .for_each(|key| self.by_name.entry(key).or_default().push(number)),
+            None if entry.step.task().is_some_and(|task| task.name.is_some()) => {
+                self.unnamed.push(number)
+            }
             None => {}
         }
     }
 }
 
 fn numbered(step: &Step, number: usize) -> Arc<Step> {
-    let kind = step.task().map_or_else(|| step.kind.clone(), |task| StepKind::Handler(task.clone(), number));
+    let kind = step
+        .task()
+        .map_or_else(|| step.kind.clone(), |task| StepKind::Handler(task.clone(), number));
     Arc::new(Step { kind, ..step.clone() })
 }
 
 /// Returns `name`, and `role : name` with the full and the short name of the handler's role.
 fn with_role_prefixes<'a>(step: &'a Step, name: &'a str) -> impl Iterator<Item = String> + 'a {
-    let roles = step.context.role.iter().flat_map(|role| [role.name.as_str(), short_name(&role.name)]);
+    let roles =
+        step.context.role.iter().flat_map(|role| [role.name.as_str(), short_name(&role.name)]);
     std::iter::once(name.to_owned()).chain(roles.map(move |role| format!("{role} : {name}")))
 }

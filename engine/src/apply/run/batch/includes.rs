@@ -33,10 +33,15 @@ impl IncludeRequest {
     /// Returns the `{file, item}` dictionary that represents this include in results. `item` is the
     /// loop label if there is one, and is censored under `no_log`.
     pub(crate) fn shown(&self) -> Value {
-        let item = self.context.locals.get("ansible_loop_var").and_then(|name| self.context.locals.get(name));
+        let item = self
+            .context
+            .locals
+            .get("ansible_loop_var")
+            .and_then(|name| self.context.locals.get(name));
         let hidden = Value::str("(censored due to no_log)");
         let label = self.label.as_ref().map(Value::str);
-        let item = item.map(|item| if self.hidden { &hidden } else { label.as_ref().unwrap_or(item) });
+        let item =
+            item.map(|item| if self.hidden { &hidden } else { label.as_ref().unwrap_or(item) });
         let shown = match &self.what {
             IncludeTarget::Role(call) => &call.name,
             IncludeTarget::Tasks(_) => &self.key,
@@ -52,15 +57,25 @@ pub(crate) enum IncludeTarget {
 }
 
 /// Compiles the steps of an included file or role, and adds its handlers to the batch.
-pub(crate) fn expand(run: &Arc<Run>, batch: &Arc<Batch>, step: &Step, request: &IncludeRequest) -> Result<Unfolded> {
-    let context = &Context { trail: format!("{}[{}]", step.path, request.number).into(), ..request.context.clone() };
+pub(crate) fn expand(
+    run: &Arc<Run>,
+    batch: &Arc<Batch>,
+    step: &Step,
+    request: &IncludeRequest,
+) -> Result<Unfolded> {
+    let context = &Context {
+        trail: format!("{}[{}]", step.path, request.number).into(),
+        ..request.context.clone()
+    };
     let unfolded = match &request.what {
-        IncludeTarget::Tasks(path) => {
-            run.compiler.include_tasks(&run.fleet, &batch.instance, path, context).map_err(|e| e.at(&request.place))?
-        }
-        IncludeTarget::Role(call) => {
-            run.compiler.include_role(&run.fleet, &batch.instance, call, context).map_err(|e| e.at(&request.place))?
-        }
+        IncludeTarget::Tasks(path) => run
+            .compiler
+            .include_tasks(&run.fleet, &batch.instance, path, context)
+            .map_err(|e| e.at(&request.place))?,
+        IncludeTarget::Role(call) => run
+            .compiler
+            .include_role(&run.fleet, &batch.instance, call, context)
+            .map_err(|e| e.at(&request.place))?,
     };
     batch.add_handlers(run, &unfolded.handlers)?;
     Ok(unfolded)

@@ -27,7 +27,11 @@ pub(crate) fn instance(
     let vars = vars.into_iter().chain(rendered).collect();
     // Hosts that failed in an earlier batch or play are excluded. A host ended by `meta` is listed
     // again in the next batch.
-    let gone = all_hosts.iter().filter(|h| run.progress.gone(h).is_some_and(|exit| exit != HostExit::Ended)).cloned().collect();
+    let gone = all_hosts
+        .iter()
+        .filter(|h| run.progress.gone(h).is_some_and(|exit| exit != HostExit::Ended))
+        .cloned()
+        .collect();
     let instance = PlayInstance {
         play: used.play.clone(),
         name,
@@ -60,7 +64,8 @@ pub(crate) fn vars_files(run: &Run, play: &Arc<PlayInstance>, host: Option<&str>
         return Ok(());
     }
     for node in &play.play.vars_files {
-        let choices: Vec<Node> = node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec);
+        let choices: Vec<Node> =
+            node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec);
         if host.is_none() && choices.iter().any(has_template) {
             continue;
         }
@@ -68,7 +73,12 @@ pub(crate) fn vars_files(run: &Run, play: &Arc<PlayInstance>, host: Option<&str>
             // The name may use variables from earlier files.
             write(&play.files).insert(host.to_owned(), vars.clone());
         }
-        let scope = host.map_or_else(|| HostScope::of_run(&run.fleet), |host| HostScope::of_host(&run.fleet, host)).in_play(play.clone());
+        let scope = host
+            .map_or_else(
+                || HostScope::of_run(&run.fleet),
+                |host| HostScope::of_host(&run.fleet, host),
+            )
+            .in_play(play.clone());
         let mut names = Vec::new();
         for choice in &choices {
             match run.templates.value(choice, &scope.shared()) {
@@ -78,17 +88,27 @@ pub(crate) fn vars_files(run: &Run, play: &Arc<PlayInstance>, host: Option<&str>
             }
         }
         let paths = names.iter().flat_map(|n| [play.dir.join("vars").join(n), play.dir.join(n)]);
-        let found = paths.map(|path| planned::at(&path, true)).find(|found| *found != Found::Missing);
+        let found =
+            paths.map(|path| planned::at(&path, true)).find(|found| *found != Found::Missing);
         if let Some(Found::Open(why)) = &found {
             for host in play.batch.iter().filter(|name| host.is_none_or(|host| host == *name)) {
-                run.fleet.add_uncertain(host, UncertainNames::Any, format!("which may come of {why}"));
+                run.fleet.add_uncertain(
+                    host,
+                    UncertainNames::Any,
+                    format!("which may come of {why}"),
+                );
             }
             continue;
         }
         let Some(Found::There(path)) = found else {
             if names.len() == choices.len() {
-                let warning = Diagnostic::input(format!("variables file `{}` does not exist", names.join("`, `")));
-                run.warn(warning.at(node.place()).note("the play goes on without it, as under Ansible"));
+                let warning = Diagnostic::input(format!(
+                    "variables file `{}` does not exist",
+                    names.join("`, `")
+                ));
+                run.warn(
+                    warning.at(node.place()).note("the play goes on without it, as under Ansible"),
+                );
             }
             continue;
         };

@@ -46,8 +46,8 @@ impl std::fmt::Debug for Prompts {
     }
 }
 
-/// Resolves a play's `vars_prompt`, except for names that extra variables set. Returns the answers that are plain data, and those that are
-/// still to be rendered as templates.
+/// Resolves a play's `vars_prompt`, except for names that extra variables set. Returns the answers
+/// that are plain data, and those that are still to be rendered as templates.
 pub(crate) fn answers(run: &Run, used: &PlayUse, vars: &Vars) -> Result<(Map, Vars)> {
     let (mut data, mut sources) = (Map::default(), Vars::new());
     for prompt in &used.play.vars_prompt {
@@ -57,10 +57,13 @@ pub(crate) fn answers(run: &Run, used: &PlayUse, vars: &Vars) -> Result<(Map, Va
         }
         let value = answer(run, prompt, &name, vars)?;
         let private = flag(prompt, "private", true) && run.settings.prompts.covers;
-        let trusted = value.as_str().is_some_and(|text| text.contains("{{")) && !flag(prompt, "unsafe", false);
+        let trusted = value.as_str().is_some_and(|text| text.contains("{{"))
+            && !flag(prompt, "unsafe", false);
         match value {
             // As in Ansible, an answer may be a template unless the prompt is marked `unsafe`.
-            Value::Str(text) if trusted && !private => sources.push((name, Node::new(prompt.place().clone(), Data::Str(text)))),
+            Value::Str(text) if trusted && !private => {
+                sources.push((name, Node::new(prompt.place().clone(), Data::Str(text))))
+            }
             value => {
                 data.insert(Value::str(name), if private { value.into_secret() } else { value });
             }
@@ -91,10 +94,15 @@ fn answer(run: &Run, prompt: &Node, name: &str, vars: &Vars) -> Result<Value> {
     let default = rendered("default")?;
     let text = rendered("prompt")?.map_or_else(|| name.to_owned(), |t| t.reveal().to_string());
     let private = flag(prompt, "private", true);
-    run.observer.notice(&Notice::Asked { variable: name.to_owned(), question: text.clone(), private });
+    run.observer.notice(&Notice::Asked {
+        variable: name.to_owned(),
+        question: text.clone(),
+        private,
+    });
     let value = match prompts.ask {
         Some(ask) => {
-            let text = default.as_ref().map_or(text.clone(), |d| format!("{text} [{}]", d.reveal()));
+            let text =
+                default.as_ref().map_or(text.clone(), |d| format!("{text} [{}]", d.reveal()));
             read_answer(ask, &text, private, flag(prompt, "confirm", false), default)?
         }
         None => {
@@ -105,9 +113,15 @@ fn answer(run: &Run, prompt: &Node, name: &str, vars: &Vars) -> Result<Value> {
         }
     };
     let value = match rendered("encrypt")? {
-        Some(scheme) if !matches!(value, Value::Null) => {
-            hash_answer(run, prompt, &scope, value, scheme, rendered("salt")?, rendered("salt_size")?)?
-        }
+        Some(scheme) if !matches!(value, Value::Null) => hash_answer(
+            run,
+            prompt,
+            &scope,
+            value,
+            scheme,
+            rendered("salt")?,
+            rendered("salt_size")?,
+        )?,
         _ => value,
     };
     lock(&prompts.answers).insert(key, value.clone());
@@ -116,7 +130,13 @@ fn answer(run: &Run, prompt: &Node, name: &str, vars: &Vars) -> Result<Value> {
 
 /// Prompts for a value. If `confirmed` is true, prompts twice and repeats until both entries match.
 /// An empty answer yields `default`, if there is one.
-fn read_answer(ask: Ask, text: &str, hidden: bool, confirmed: bool, default: Option<Value>) -> Result<Value> {
+fn read_answer(
+    ask: Ask,
+    text: &str,
+    hidden: bool,
+    confirmed: bool,
+    default: Option<Value>,
+) -> Result<Value> {
     loop {
         let answer = ask(&format!("{}: ", crate::report::legible::lines(text)), hidden)?;
         if confirmed && ask(&format!("confirm {text}: "), hidden)? != answer {
@@ -139,7 +159,9 @@ fn hash_answer(
 ) -> Result<Value> {
     let mut locals = Map::default();
     let salted = salt.is_some() || size.is_some();
-    for (name, value) in [("answer", Some(value)), ("scheme", Some(scheme)), ("salt", salt.clone()), ("size", size)] {
+    for (name, value) in
+        [("answer", Some(value)), ("scheme", Some(scheme)), ("salt", salt.clone()), ("size", size)]
+    {
         locals.insert(Value::str(name), value.unwrap_or_default());
     }
     let salt = match salt {

@@ -40,10 +40,15 @@ impl FormerNames {
 
 /// Renames a host in these in-memory ledgers if it has been renamed in the inventory. Returns the
 /// former name and when it was last used.
-pub(crate) fn recognised(ledgers: &mut [&mut Ledger], host: &str, inventory: &Inventory) -> Option<(String, String)> {
+pub(crate) fn recognised(
+    ledgers: &mut [&mut Ledger],
+    host: &str,
+    inventory: &Inventory,
+) -> Option<(String, String)> {
     let (name, last) = former_host_name(ledgers, host, inventory)?;
     for ledger in ledgers {
-        let of_runs = ledger.runs.iter_mut().flat_map(|run| &mut run.hosts).map(|own| &mut own.host);
+        let of_runs =
+            ledger.runs.iter_mut().flat_map(|run| &mut run.hosts).map(|own| &mut own.host);
         let all = ledger.tasks.iter_mut().map(|task| &mut task.host).chain(of_runs);
         all.filter(|own| **own == name).for_each(|own| host.clone_into(own));
     }
@@ -52,10 +57,15 @@ pub(crate) fn recognised(ledgers: &mut [&mut Ledger], host: &str, inventory: &In
 
 /// Returns a host's former name in its ledgers and when it was last used, or `None` if there is no
 /// unambiguous one.
-fn former_host_name(ledgers: &[&mut Ledger], host: &str, inventory: &Inventory) -> Option<(String, String)> {
+fn former_host_name(
+    ledgers: &[&mut Ledger],
+    host: &str,
+    inventory: &Inventory,
+) -> Option<(String, String)> {
     let ledgers = || ledgers.iter();
-    let of_runs =
-        ledgers().flat_map(|ledger| &ledger.runs).flat_map(|run| run.hosts.iter().map(|own| (own.host.as_str(), run.began.as_str())));
+    let of_runs = ledgers()
+        .flat_map(|ledger| &ledger.runs)
+        .flat_map(|run| run.hosts.iter().map(|own| (own.host.as_str(), run.began.as_str())));
     let of_tasks = ledgers().flat_map(|ledger| &ledger.tasks).map(|task| (task.host.as_str(), ""));
     let mut names: Vec<(&str, &str)> = of_runs.chain(of_tasks).collect();
     if names.iter().any(|(name, _)| *name == host) {
@@ -87,7 +97,11 @@ impl Run {
         if self.stopped() || self.settings.project.is_none() {
             return PendingAnswers::default();
         }
-        let hosts = self.progress.counts().into_iter().map(async |(host, ..)| self.recognise_on(&host).await.map(|asked| (host, asked)));
+        let hosts = self
+            .progress
+            .counts()
+            .into_iter()
+            .map(async |(host, ..)| self.recognise_on(&host).await.map(|asked| (host, asked)));
         PendingAnswers(futures::future::join_all(hosts).await.into_iter().flatten().collect())
     }
 
@@ -116,20 +130,31 @@ impl Run {
     /// over. If no name can be taken over, only sends the queries and returns the pending
     /// responses.
     async fn recognise_on(&self, host: &str) -> Option<Vec<PendingResponse>> {
-        let report = self.report_of(host).filter(|_| matches!(self.progress.gone(host), None | Some(HostExit::Ended)))?;
+        let report = self
+            .report_of(host)
+            .filter(|_| matches!(self.progress.gone(host), None | Some(HostExit::Ended)))?;
         let inspect = async |mut report: RunReport| {
             // `prune` looks for orphans itself.
-            report.run.hosts.iter_mut().for_each(|own| own.complete &= self.settings.prune.is_none());
+            report
+                .run
+                .hosts
+                .iter_mut()
+                .for_each(|own| own.complete &= self.settings.prune.is_none());
             self.query_running_agents(host, &Query::Inspect(report)).await
         };
-        let has_no_former_name =
-            async || self.remotes.take_ledger_names(host).await.is_some_and(|names| !names.iter().any(|name| self.may_be_own(host, name)));
+        let has_no_former_name = async || {
+            self.remotes
+                .take_ledger_names(host)
+                .await
+                .is_some_and(|names| !names.iter().any(|name| self.may_be_own(host, name)))
+        };
         if !is_complete(&report) || has_no_former_name().await {
             return Some(inspect(report).await);
         }
         let slot = self.forks.acquire().await;
         let mut found = inspections(host, inspect(report).await).await;
-        let own = found.iter().flat_map(|found| &found.similar).filter(|known| self.is_own(host, known));
+        let own =
+            found.iter().flat_map(|found| &found.similar).filter(|known| self.is_own(host, known));
         let own: Vec<Name> = own.map(|known| known.name.clone()).collect();
         if !own.is_empty() {
             lock(&self.former_names.formerly).insert(host.to_owned(), own);
@@ -146,30 +171,45 @@ impl Run {
         let Some(mut report) = self.report_of(host) else { return };
         let formerly = self.former_names.formerly(host);
         for inspection in found {
-            let similar = inspection.similar.iter().filter(|known| is_complete(&report) && !formerly.contains(&known.name));
+            let similar = inspection
+                .similar
+                .iter()
+                .filter(|known| is_complete(&report) && !formerly.contains(&known.name));
             similar.for_each(|known| self.note_if_likely(host, known));
             let redactor = Redactor::of_names(&inspection.secrets);
-            inspection.conflicts.iter().for_each(|conflict| self.former_names.likely.add(host, redactor.text(conflict)));
+            inspection
+                .conflicts
+                .iter()
+                .for_each(|conflict| self.former_names.likely.add(host, redactor.text(conflict)));
             let mut commits = lock(&self.former_names.last_commits);
             let new = inspection.last_commit.clone().filter(|commit| !commits.contains(commit));
             commits.extend(new);
         }
         let is_left = |orphan: &&Orphan| {
-            orphan.is_created && !orphan.is_companion && orphan.retention.as_ref().is_none_or(|retention| retention.is_final)
+            orphan.is_created
+                && !orphan.is_companion
+                && orphan.retention.as_ref().is_none_or(|retention| retention.is_final)
         };
-        let orphans: Vec<Orphan> = found.iter().flat_map(|found| &found.orphans).filter(is_left).cloned().collect();
+        let orphans: Vec<Orphan> =
+            found.iter().flat_map(|found| &found.orphans).filter(is_left).cloned().collect();
         let mut needed: HashSet<usize> = HashSet::new();
         if found.len() > 1 && !orphans.is_empty() {
-            // A task may now declare the resource through another agent. After `Close`, agents no longer have the run's declarations to merge.
+            // A task may now declare the resource through another agent. After `Close`, agents no
+            // longer have the run's declarations to merge.
             report.run.hosts.iter_mut().for_each(|own| own.complete &= !is_recorded);
-            for pending in self.query_running_agents(host, &Query::Needed(report, orphans.clone())).await {
-                needed.extend(pending.answer().await.iter().flat_map(Query::answer::<Vec<usize>>).flatten());
+            for pending in
+                self.query_running_agents(host, &Query::Needed(report, orphans.clone())).await
+            {
+                needed.extend(
+                    pending.answer().await.iter().flat_map(Query::answer::<Vec<usize>>).flatten(),
+                );
             }
         }
         let left = orphans.into_iter().enumerate().filter(|(index, _)| !needed.contains(index));
         let resources: IndexSet<String> = left.map(|(_, orphan)| orphan.label).collect();
         if !resources.is_empty() {
-            lock(&self.former_names.left).push(Left { host: host.to_owned(), resources: resources.into_iter().collect() });
+            lock(&self.former_names.left)
+                .push(Left { host: host.to_owned(), resources: resources.into_iter().collect() });
         }
     }
 
@@ -177,7 +217,9 @@ impl Run {
     /// no longer in the inventory.
     fn may_be_own(&self, host: &str, name: &Name) -> bool {
         match (name.host == host, self.settings.project.as_ref() == Some(&name.project)) {
-            (false, true) => !crate::vars::read(&self.fleet.inventory).hosts.contains_key(&name.host),
+            (false, true) => {
+                !crate::vars::read(&self.fleet.inventory).hosts.contains_key(&name.host)
+            }
             (true, false) => self.more.formerly.contains(&name.project),
             _ => false,
         }
@@ -190,13 +232,20 @@ impl Run {
         if !self.may_be_own(host, name) {
             return false;
         }
-        // Both the declared and the recorded tasks would have to change at once for this to be wrong.
+        // Both the declared and the recorded tasks would have to change at once for this to be
+        // wrong.
         let fits = (*missing == 0 || same == tasks) && same * 2 >= *tasks;
         if name.host != host {
             let until = if last.is_empty() { String::new() } else { format!(" until {last}") };
-            let what =
-                if fits { "what was applied there under that name is taken over" } else { "what was applied there under that name stays" };
-            self.warn(Diagnostic::input(format!("{host} was known as {}{until}: {what}", name.host)));
+            let what = if fits {
+                "what was applied there under that name is taken over"
+            } else {
+                "what was applied there under that name stays"
+            };
+            self.warn(Diagnostic::input(format!(
+                "{host} was known as {}{until}: {what}",
+                name.host
+            )));
         }
         fits
     }
@@ -208,10 +257,19 @@ impl Run {
         let project = self.settings.project.as_deref().unwrap_or_default();
         let playbook = |project: &str| project.rsplit('/').next().map(str::to_owned);
         if name.host == host && same > missing && playbook(&name.project) == playbook(project) {
-            let text = format!("most of this playbook was applied there as the project `{}`, too", name.project);
+            let text = format!(
+                "most of this playbook was applied there as the project `{}`, too",
+                name.project
+            );
             let hints = vec![
-                format!("if it was renamed, or got a repository: `engine project rename '{}' '{project}'`, with your `-i`", name.project),
-                format!("if it is another one that is gone: `engine project forget '{}'`, with your `-i`", name.project),
+                format!(
+                    "if it was renamed, or got a repository: `engine project rename '{}' '{project}'`, with your `-i`",
+                    name.project
+                ),
+                format!(
+                    "if it is another one that is gone: `engine project forget '{}'`, with your `-i`",
+                    name.project
+                ),
             ];
             self.former_names.likely.add_with_hints(host, text, hints);
         }

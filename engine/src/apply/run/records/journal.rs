@@ -66,7 +66,8 @@ impl Drop for StepReservation<'_> {
 }
 
 impl Journal {
-    /// Wraps a step in a reservation that releases its occurrence number on drop, unless it is taken.
+    /// Wraps a step in a reservation that releases its occurrence number on drop, unless it is
+    /// taken.
     pub(crate) fn met(&self, step: Option<Box<Step>>) -> StepReservation<'_> {
         StepReservation { journal: self, step }
     }
@@ -94,8 +95,8 @@ impl Journal {
         self.with(host, |trail| trail.taken.truncate(taken));
     }
 
-    /// Discards all but the first `but` finished steps of the current task and releases their occurrence numbers, because they will run
-    /// again.
+    /// Discards all but the first `but` finished steps of the current task and releases their
+    /// occurrence numbers, because they will run again.
     pub(crate) fn void(&self, host: &str, but: usize) {
         let void = self.with(host, |trail| trail.taken.split_off(but.min(trail.taken.len())));
         void.iter().for_each(|taken| self.forget(&taken.step));
@@ -104,17 +105,24 @@ impl Journal {
     /// Decrements the occurrence count of a step, so that it gets the same ID when it runs again.
     fn forget(&self, step: &Step) {
         let words = step.id.rsplit_once('-').map_or("", |(words, _)| words);
-        self.with(&step.host, |trail| trail.met.get_mut(words).into_iter().for_each(|count| *count -= 1));
+        self.with(&step.host, |trail| {
+            trail.met.get_mut(words).into_iter().for_each(|count| *count -= 1)
+        });
     }
 
-    /// Records a step as finished in the current task. A step that is not read-only and that the resumed run had not finished ends the
-    /// replay on its host.
+    /// Records a step as finished in the current task. A step that is not read-only and that the
+    /// resumed run had not finished ends the replay on its host.
     pub(crate) fn heed(&self, step: Box<Step>, target: &Target, module: &str, response: &Response) {
         let reads = modules::registry::only_reads(module);
         let failed = matches!(response.status, Status::Failed(_));
         self.with(&step.host.clone(), |trail| {
             trail.beyond |= !response.earlier.is_some_and(|earlier| earlier.finished) && !reads;
-            trail.taken.push(FinishedStep { connection: target.connection.clone(), user: target.user.clone(), step, failed });
+            trail.taken.push(FinishedStep {
+                connection: target.connection.clone(),
+                user: target.user.clone(),
+                step,
+                failed,
+            });
         });
     }
 }
@@ -134,16 +142,21 @@ impl Run {
     /// Resumes this project's last interrupted run.
     pub(crate) async fn resume(&self, hosts: &IndexSet<String>) -> Result<(), Vec<Diagnostic>> {
         let project = self.settings.project.clone().unwrap_or_default();
-        let found = futures::future::join_all(hosts.iter().map(|host| self.broken(host, &project))).await;
+        let found =
+            futures::future::join_all(hosts.iter().map(|host| self.broken(host, &project))).await;
         // If a host is unreachable, its first task reports that. Run IDs start with a timestamp, so
         // the maximum is the latest.
         let Some(last) = found.iter().flatten().flatten().max().cloned() else {
-            let unasked: Vec<Diagnostic> = found.into_iter().filter_map(Result::err).map(|error| *error).collect();
+            let unasked: Vec<Diagnostic> =
+                found.into_iter().filter_map(Result::err).map(|error| *error).collect();
             if !unasked.is_empty() {
                 // A host that could not be queried may still have an interrupted run.
                 return Err(unasked);
             }
-            let error = Diagnostic::new(Kind::Input, format!("no run of the project {project} broke off on these hosts"));
+            let error = Diagnostic::new(
+                Kind::Input,
+                format!("no run of the project {project} broke off on these hosts"),
+            );
             return Err(vec![error.hint("without `--resume`, all of it is done")]);
         };
         self.go_on_with(last, project, hosts.iter().zip(&found));
@@ -152,8 +165,14 @@ impl Run {
 
     /// Makes this run resume the run with ID `run`. `found` lists the hosts, each with the IDs of
     /// its interrupted runs.
-    pub(crate) fn go_on_with<'a>(&self, run: String, project: String, found: impl Iterator<Item = (&'a String, &'a Result<Vec<String>>)>) {
-        let knows = |runs: &Result<Vec<String>>| runs.as_ref().is_ok_and(|runs| runs.contains(&run));
+    pub(crate) fn go_on_with<'a>(
+        &self,
+        run: String,
+        project: String,
+        found: impl Iterator<Item = (&'a String, &'a Result<Vec<String>>)>,
+    ) {
+        let knows =
+            |runs: &Result<Vec<String>>| runs.as_ref().is_ok_and(|runs| runs.contains(&run));
         let hosts = found.filter(|(_, runs)| knows(runs)).map(|(host, _)| host.clone()).collect();
         self.remotes.resume(ResumedRun { project, run: run.clone(), hosts });
         // This is only called once, so it cannot fail.

@@ -39,7 +39,11 @@ impl LedgerUse {
         let Some(own) = hosts.get_mut(host) else { return };
         if target.connection.host != host {
             own.delegated_tasks.insert(task.to_owned());
-        } else if !own.logins.iter().any(|(connection, user)| *connection == target.connection && *user == target.user) {
+        } else if !own
+            .logins
+            .iter()
+            .any(|(connection, user)| *connection == target.connection && *user == target.user)
+        {
             own.logins.push((target.connection.clone(), target.user.clone()));
         }
     }
@@ -54,13 +58,17 @@ pub(crate) fn answer_of<T: DeserializeOwned>(host: &str, response: &Response) ->
     Query::answer(response).map_err(|why| crate::remote::unreadable_ledger(host, &why))
 }
 
-/// Waits for the inspections of one host, one for each agent. A ledger that cannot be read is reported when the run is recorded.
+/// Waits for the inspections of one host, one for each agent. A ledger that cannot be read is
+/// reported when the run is recorded.
 pub(crate) async fn inspections(host: &str, pending: Vec<PendingResponse>) -> Vec<Inspection> {
     let mut all: Vec<Inspection> = Vec::new();
     for response in pending {
-        match response.answer().await.and_then(|response| answer_of::<Inspection>(host, &response)) {
+        match response.answer().await.and_then(|response| answer_of::<Inspection>(host, &response))
+        {
             Ok(inspection) => all.push(inspection),
-            Err(error) => tracing::debug!(host, error = error.summary, "a ledger was not inspected"),
+            Err(error) => {
+                tracing::debug!(host, error = error.summary, "a ledger was not inspected")
+            }
         }
     }
     all
@@ -74,31 +82,53 @@ impl Run {
         lock(&self.compiler.left_out).iter().for_each(|task| skipped.pass_unrendered(task));
         (report.skipped, report.is_interrupted) = (skipped.0, self.stopped());
         if let Some(own) = lock(&self.ledger_use.0).get(host) {
-            report.users = own.logins.iter().filter_map(|(_, user)| Some(user.as_ref()?.user.clone())).collect();
+            report.users = own
+                .logins
+                .iter()
+                .filter_map(|(_, user)| Some(user.as_ref()?.user.clone()))
+                .collect();
             report.delegated_tasks.clone_from(&own.delegated_tasks);
             report.plays.clone_from(&own.plays);
-            report.has_several_connections = own.logins.iter().any(|(connection, _)| *connection != own.logins[0].0);
+            report.has_several_connections =
+                own.logins.iter().any(|(connection, _)| *connection != own.logins[0].0);
         }
         Some(report)
     }
 
     /// Sends a query to one user's agent, which is started if necessary, and waits for the answer.
-    pub(crate) async fn query<T: DeserializeOwned>(&self, (connection, user): &Login, query: &Query) -> Result<T> {
+    pub(crate) async fn query<T: DeserializeOwned>(
+        &self,
+        (connection, user): &Login,
+        query: &Query,
+    ) -> Result<T> {
         let _slot = self.forks.acquire().await;
-        let response = self.remotes.run(connection, user.as_ref(), query.request(self.request_id(), self.live)).await?;
+        let response = self
+            .remotes
+            .run(connection, user.as_ref(), query.request(self.request_id(), self.live))
+            .await?;
         answer_of(&connection.host, &response)
     }
 
     /// Sends a query to every running agent of a host, without waiting for the answers.
-    pub(crate) async fn query_running_agents(&self, host: &str, query: &Query) -> Vec<PendingResponse> {
+    pub(crate) async fn query_running_agents(
+        &self,
+        host: &str,
+        query: &Query,
+    ) -> Vec<PendingResponse> {
         self.remotes.ask_running_agents(host, &query.request(self.request_id(), self.live)).await
     }
 
     /// Returns the login for the ledger of a `become` user of earlier tasks.
     pub(crate) fn login_as(&self, connection: &Connection, user: &str) -> Result<Login> {
         if user.starts_with('-') {
-            return Err(Box::new(Diagnostic::new(Kind::Failed, format!("`{user}` is not the name of a user"))));
+            return Err(Box::new(Diagnostic::new(
+                Kind::Failed,
+                format!("`{user}` is not the name of a user"),
+            )));
         }
-        Ok((connection.clone(), Some(Become { user: user.to_owned(), ..self.becoming(&connection.host)? })))
+        Ok((
+            connection.clone(),
+            Some(Become { user: user.to_owned(), ..self.becoming(&connection.host)? }),
+        ))
     }
 }

@@ -1,4 +1,5 @@
-//! Collects the tasks that a run does not evaluate on a host, so that their resources are not pruned.
+//! Collects the tasks that a run does not evaluate on a host, so that their resources are not
+//! pruned.
 
 use crate::apply::run::Run;
 use crate::event::TaskName;
@@ -20,11 +21,18 @@ impl DeclaredTasks {
     pub fn pass(&mut self, task: &Task, name: &str, place: &str) {
         let module = short_name(&task.action.module);
         if module.starts_with("include") && module != "include_vars" {
-            let target = task.action.free_form.as_ref().and_then(Node::as_str).or_else(|| argument(task, &["file", "name", "role"]));
+            let target = task
+                .action
+                .free_form
+                .as_ref()
+                .and_then(Node::as_str)
+                .or_else(|| argument(task, &["file", "name", "role"]));
             return self.0.add_include(target.filter(|target| !target.contains('{')));
         }
         // The name may have had another value when the task was recorded.
-        if let Some(template) = task.name.as_ref().and_then(Node::as_str).filter(|name| name.contains("{{")) {
+        if let Some(template) =
+            task.name.as_ref().and_then(Node::as_str).filter(|name| name.contains("{{"))
+        {
             self.0.add(describe(task, &wildcard(template), place));
         }
         self.0.add(describe(task, name, place));
@@ -38,7 +46,8 @@ impl DeclaredTasks {
         self.0.visit(place);
     }
 
-    /// Returns true if a recorded task that has not run may still be declared: it was skipped, or a skipped include may hold its file.
+    /// Returns true if a recorded task that has not run may still be declared: it was skipped, or a
+    /// skipped include may hold its file.
     pub fn may_hold(&self, name: &str, place: &str) -> bool {
         self.0.may_contain_task(name, place)
     }
@@ -56,7 +65,9 @@ fn unrendered(task: &Task) -> (&str, String) {
 }
 
 fn argument<'t>(task: &'t Task, names: &[&str]) -> Option<&'t str> {
-    names.iter().find_map(|wanted| task.action.args.iter().find(|(name, _)| name == wanted)?.1.as_str())
+    names
+        .iter()
+        .find_map(|wanted| task.action.args.iter().find(|(name, _)| name == wanted)?.1.as_str())
 }
 
 fn describe(task: &Task, name: &str, place: &str) -> SkippedTask {
@@ -64,9 +75,12 @@ fn describe(task: &Task, name: &str, place: &str) -> SkippedTask {
         "template" => "copy",
         module => module,
     };
-    let is_specific = |pattern: &String| pattern.chars().filter(|c| c.is_alphanumeric()).count() >= MIN_LITERAL_CHARS;
+    let is_specific = |pattern: &String| {
+        pattern.chars().filter(|c| c.is_alphanumeric()).count() >= MIN_LITERAL_CHARS
+    };
     let mut skipped = SkippedTask::default();
-    (skipped.name, skipped.is_named, skipped.place) = (name.to_owned(), task.name.is_some(), place.to_owned());
+    (skipped.name, skipped.is_named, skipped.place) =
+        (name.to_owned(), task.name.is_some(), place.to_owned());
     skipped.module = modules::registry::find(module).map(|module| module.name.to_owned());
     skipped.target = argument(task, &["path", "dest", "name"])
         .map(wildcard)
@@ -94,7 +108,9 @@ impl Run {
     /// Records a step that a host does not reach although it has not failed, for example after
     /// `meta: end_host`.
     pub(crate) fn note_unreached(&self, host: &str, step: &Step) {
-        if let Some(task) = step.task().filter(|_| self.tracks_skipped_tasks() && !step.context.handler) {
+        if let Some(task) =
+            step.task().filter(|_| self.tracks_skipped_tasks() && !step.context.handler)
+        {
             let (name, place) = unrendered(task);
             self.progress.pass(host, task, name, &place);
         }

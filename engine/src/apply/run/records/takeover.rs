@@ -14,11 +14,20 @@ impl Run {
     /// Stores the data that another controller needs to take over this apply on the message bus, if
     /// the bus has peers. If the run depends on interactive input, warns instead.
     pub(crate) async fn keep_on_bus(&self, playbooks: &[PathBuf]) {
-        let Some(bus) = self.remotes.bus().filter(|bus| self.live && self.settings.project.is_some() && bus.has_peers()) else { return };
+        let Some(bus) = self
+            .remotes
+            .bus()
+            .filter(|bus| self.live && self.settings.project.is_some() && bus.has_peers())
+        else {
+            return;
+        };
         let alone = "if this machine fails, nobody takes up this run by itself";
         let Some(command) = &self.more.command else { return };
         if !command.is_whole || self.settings.prompts.were_answered() {
-            return self.warn(Diagnostic::input(alone).note("it works with answers that somebody typed, and these stay here"));
+            return self.warn(
+                Diagnostic::input(alone)
+                    .note("it works with answers that somebody typed, and these stay here"),
+            );
         }
         let root = repository(&command.folder).unwrap_or(&command.folder);
         let record = RunRecord {
@@ -50,12 +59,23 @@ impl Run {
     /// Returns an error of kind `Applied` if no host records the run as interrupted, because it had
     /// changed nothing yet or has finished. If some hosts could not be queried, returns their
     /// errors instead.
-    pub(crate) async fn take_up(&self, run: &str, hosts: &IndexSet<String>) -> Result<(), Vec<Diagnostic>> {
+    pub(crate) async fn take_up(
+        &self,
+        run: &str,
+        hosts: &IndexSet<String>,
+    ) -> Result<(), Vec<Diagnostic>> {
         let project = self.settings.project.clone().unwrap_or_default();
-        let found = futures::future::join_all(hosts.iter().map(|host| self.broken(host, &project))).await;
+        let found =
+            futures::future::join_all(hosts.iter().map(|host| self.broken(host, &project))).await;
         if !found.iter().flatten().flatten().any(|known| known == run) {
-            let unasked: Vec<Diagnostic> = found.into_iter().filter_map(Result::err).map(|error| *error).collect();
-            let nothing = || Diagnostic::new(Kind::Applied, format!("no host knows of the run {run}, or all of it is done"));
+            let unasked: Vec<Diagnostic> =
+                found.into_iter().filter_map(Result::err).map(|error| *error).collect();
+            let nothing = || {
+                Diagnostic::new(
+                    Kind::Applied,
+                    format!("no host knows of the run {run}, or all of it is done"),
+                )
+            };
             return Err(if unasked.is_empty() { vec![nothing()] } else { unasked });
         }
         self.go_on_with(run.to_owned(), project, hosts.iter().zip(&found));

@@ -56,14 +56,17 @@ impl Entry {
     pub(super) fn file(&self) -> String {
         match self {
             Entry::Own(_) => own::program(),
-            Entry::Files(_, files) => files.first().map(|path| path.display().to_string()).unwrap_or_default(),
+            Entry::Files(_, files) => {
+                files.first().map(|path| path.display().to_string()).unwrap_or_default()
+            }
         }
     }
 }
 
 /// Returns true if a name is in a namespace or collection.
 pub(super) fn is_within(name: &str, place: &str) -> bool {
-    name.strip_prefix(place).is_some_and(|rest| rest.starts_with('.')) && place.split('.').count() < 3
+    name.strip_prefix(place).is_some_and(|rest| rest.starts_with('.'))
+        && place.split('.').count() < 3
 }
 
 /// Parses YAML documentation, or returns `None` if it is invalid.
@@ -92,7 +95,9 @@ impl Catalog {
         }
         if kind == "module" {
             // Built-in modules take precedence over installed ones.
-            all.extend(Known::all().into_iter().map(|known| (own::full_name(known), Entry::Own(known))));
+            all.extend(
+                Known::all().into_iter().map(|known| (own::full_name(known), Entry::Own(known))),
+            );
         }
         all
     }
@@ -115,7 +120,8 @@ impl Catalog {
             }
         }
         let mut all = self.all(kind);
-        let full = if name.contains('.') { name.to_owned() } else { format!("ansible.builtin.{name}") };
+        let full =
+            if name.contains('.') { name.to_owned() } else { format!("ansible.builtin.{name}") };
         all.remove(&full)
     }
 
@@ -132,19 +138,24 @@ impl Catalog {
             // is slow.
             let at = text
                 .match_indices("short_description:")
-                .find(|(at, _)| text[..*at].rsplit('\n').next().is_none_or(|line| line.trim().is_empty()))?
+                .find(|(at, _)| {
+                    text[..*at].rsplit('\n').next().is_none_or(|line| line.trim().is_empty())
+                })?
                 .0;
             let indent = text[..at].rsplit('\n').next().unwrap_or_default().len();
             let mut lines = text[at..].split_inclusive('\n');
             let first = lines.next().unwrap_or_default();
-            let more = lines.take_while(|line| line.trim().is_empty() || line.len() - line.trim_start().len() > indent);
+            let more = lines.take_while(|line| {
+                line.trim().is_empty() || line.len() - line.trim_start().len() > indent
+            });
             let value = yaml(path, &format!("{first}{}", more.collect::<String>()))?;
             Some(value["short_description"].as_str().unwrap_or("UNDOCUMENTED").trim().to_owned())
         });
         told.or_else(|| (!matches!(kind, "filter" | "test")).then(|| "UNDOCUMENTED".to_owned()))
     }
 
-    /// Returns a plugin's documentation, examples and return values in the form of `ansible-doc --json`.
+    /// Returns a plugin's documentation, examples and return values in the form of
+    /// `ansible-doc --json`.
     pub(super) fn documentation(&self, kind: &str, entry: &Entry) -> Json {
         let (full, files) = match entry {
             Entry::Own(known) => return own::documentation(*known),
@@ -153,7 +164,9 @@ impl Catalog {
         let read = files.iter().find_map(|path| Some((path, parts(path)?)));
         let (path, [doc, examples, returns]) = match read {
             Some((path, parts)) => (path.clone(), parts),
-            None => (files.first().cloned().unwrap_or_default(), [Json::Null, Json::Null, Json::Null]),
+            None => {
+                (files.first().cloned().unwrap_or_default(), [Json::Null, Json::Null, Json::Null])
+            }
         };
         let mut doc = match doc {
             Json::Object(doc) => doc,
@@ -200,34 +213,59 @@ fn builtin(package: &Path, kind: &str) -> PathBuf {
 fn collection_name(path: &Path) -> Option<String> {
     let (namespace, collection) = library::collection_of(path)?;
     let inside = path.to_str()?.rsplit_once("/plugins/modules/")?.1;
-    Some(format!("{namespace}.{collection}.{}", inside.rsplit_once('.').map_or(inside, |(name, _)| name).replace('/', ".")))
+    Some(format!(
+        "{namespace}.{collection}.{}",
+        inside.rsplit_once('.').map_or(inside, |(name, _)| name).replace('/', ".")
+    ))
 }
 
 /// Returns a file and the sibling files that may document it. Windows modules keep their
 /// documentation in a separate file.
 fn with_sidecar_files(path: &Path) -> Vec<PathBuf> {
     let others = ["py", "yml", "yaml"].map(|ending| path.with_extension(ending));
-    std::iter::once(path.to_path_buf()).chain(others.into_iter().filter(|other| other != path && other.is_file())).collect()
+    std::iter::once(path.to_path_buf())
+        .chain(others.into_iter().filter(|other| other != path && other.is_file()))
+        .collect()
 }
 
 /// Returns true if the module has an action plugin of the same name.
 fn has_action(path: &Path) -> bool {
     let folder = path.parent().and_then(Path::parent).map(|plugins| plugins.join("action"));
-    folder.zip(path.file_stem()).is_some_and(|(folder, stem)| folder.join(stem).with_extension("py").is_file())
+    folder
+        .zip(path.file_stem())
+        .is_some_and(|(folder, stem)| folder.join(stem).with_extension("py").is_file())
 }
 
 /// Returns the candidate plugin files in a directory, keyed by plugin name.
 fn files(folder: &Path, depth: usize) -> BTreeMap<String, Vec<PathBuf>> {
     let mut found: BTreeMap<String, Vec<PathBuf>> = BTreeMap::new();
-    let mut entries: Vec<PathBuf> = std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()).collect();
+    let mut entries: Vec<PathBuf> = std::fs::read_dir(folder)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .map(|entry| entry.path())
+        .collect();
     entries.sort();
     for path in entries {
-        let Some(stem) = path.file_stem().and_then(|stem| stem.to_str()).filter(|stem| !stem.starts_with(['_', '.'])) else { continue };
+        let Some(stem) = path
+            .file_stem()
+            .and_then(|stem| stem.to_str())
+            .filter(|stem| !stem.starts_with(['_', '.']))
+        else {
+            continue;
+        };
         if path.is_dir() {
             if depth > 1 {
-                found.extend(files(&path, depth - 1).into_iter().map(|(name, files)| (format!("{stem}.{name}"), files)));
+                found.extend(
+                    files(&path, depth - 1)
+                        .into_iter()
+                        .map(|(name, files)| (format!("{stem}.{name}"), files)),
+                );
             }
-        } else if path.extension().is_some_and(|ending| ["py", "yml", "yaml", "ps1"].iter().any(|known| ending == *known)) {
+        } else if path
+            .extension()
+            .is_some_and(|ending| ["py", "yml", "yaml", "ps1"].iter().any(|known| ending == *known))
+        {
             found.entry(stem.to_owned()).or_default().push(path);
         }
     }
@@ -237,16 +275,25 @@ fn files(folder: &Path, depth: usize) -> BTreeMap<String, Vec<PathBuf>> {
 /// Returns the `DOCUMENTATION` string of a Python file, or the whole text of any other file.
 fn documentation_source(path: &Path) -> Option<String> {
     let text = std::fs::read_to_string(path).ok()?;
-    if path.extension().is_some_and(|ending| ending == "py") { python::text(&text, "DOCUMENTATION") } else { Some(text) }
+    if path.extension().is_some_and(|ending| ending == "py") {
+        python::text(&text, "DOCUMENTATION")
+    } else {
+        Some(text)
+    }
 }
 
-/// Reads the `DOCUMENTATION`, `EXAMPLES` and `RETURN` sections of a Python or YAML file, in that order.
+/// Reads the `DOCUMENTATION`, `EXAMPLES` and `RETURN` sections of a Python or YAML file, in that
+/// order.
 fn parts(path: &Path) -> Option<[Json; 3]> {
     let text = std::fs::read_to_string(path).ok()?;
     if path.extension().is_some_and(|ending| ending == "py") {
         let part = |name: &str| python::text(&text, name);
         let returns = part("RETURN").and_then(|text| yaml(path, &text)).unwrap_or_default();
-        return Some([yaml(path, &part("DOCUMENTATION")?)?, part("EXAMPLES").map_or(Json::Null, Json::String), returns]);
+        return Some([
+            yaml(path, &part("DOCUMENTATION")?)?,
+            part("EXAMPLES").map_or(Json::Null, Json::String),
+            returns,
+        ]);
     }
     let Json::Object(mut all) = yaml(path, &text)? else { return None };
     let mut part = |name: &str| all.remove(name).unwrap_or_default();

@@ -12,14 +12,17 @@ use std::path::{Path, PathBuf};
 pub(super) fn add(doc: &mut Map<String, Json>, near: &Path) {
     let named = match doc.remove("extends_documentation_fragment") {
         Some(Json::String(text)) => text.split(',').map(|name| name.trim().to_owned()).collect(),
-        Some(Json::Array(names)) => names.iter().filter_map(|name| Some(name.as_str()?.trim().to_owned())).collect(),
+        Some(Json::Array(names)) => {
+            names.iter().filter_map(|name| Some(name.as_str()?.trim().to_owned())).collect()
+        }
         _ => Vec::new(),
     };
     for name in named {
         match read(&name, near) {
             Some(Json::Object(fragment)) => merge(doc, fragment),
             _ => {
-                let note = format!("Further options are those of {name}, which is not installed here.");
+                let note =
+                    format!("Further options are those of {name}, which is not installed here.");
                 merge(doc, Map::from_iter([("notes".to_owned(), Json::Array(vec![note.into()]))]));
             }
         }
@@ -35,13 +38,19 @@ fn read(name: &str, near: &Path) -> Option<Json> {
             let below: PathBuf = ["plugins", "doc_fragments"].iter().collect();
             let own = collection_folders(&format!("{namespace}.{collection}"), near).into_iter();
             // This includes the collections next to an installed ansible-core.
-            let others = collections(near).into_iter().map(|root| root.join("ansible_collections").join(namespace).join(collection));
-            let file = own.chain(others).map(|folder| folder.join(&below).join(format!("{file}.py"))).find(|path| path.is_file())?;
+            let others = collections(near)
+                .into_iter()
+                .map(|root| root.join("ansible_collections").join(namespace).join(collection));
+            let file = own
+                .chain(others)
+                .map(|folder| folder.join(&below).join(format!("{file}.py")))
+                .find(|path| path.is_file())?;
             (file, section.first().copied())
         }
-        [file, ref section @ ..] => {
-            (installed()?.package.join("plugins/doc_fragments").join(format!("{file}.py")), section.first().copied())
-        }
+        [file, ref section @ ..] => (
+            installed()?.package.join("plugins/doc_fragments").join(format!("{file}.py")),
+            section.first().copied(),
+        ),
         [] => return None,
     };
     let text = std::fs::read_to_string(&file).ok()?;
@@ -57,7 +66,9 @@ fn merge(doc: &mut Map<String, Json>, fragment: Map<String, Json>) {
         };
         match (own, more) {
             (Json::Object(own), Json::Object(more)) => merge(own, more),
-            (own, Json::Array(more)) if matches!(name.as_str(), "notes" | "requirements" | "seealso") => {
+            (own, Json::Array(more))
+                if matches!(name.as_str(), "notes" | "requirements" | "seealso") =>
+            {
                 let before = match own.take() {
                     Json::Array(items) => items,
                     one => vec![one],
@@ -76,9 +87,12 @@ mod tests {
 
     #[test]
     fn own_words_win() {
-        let Json::Object(mut doc) = json!({"options": {"a": {"type": "str"}}, "notes": "One.", "description": "Own."}) else { return };
-        let Json::Object(more) =
-            json!({"options": {"a": {"type": "int", "default": 1}, "b": {}}, "notes": ["Two."], "description": ["x"], "author": "n"})
+        let Json::Object(mut doc) =
+            json!({"options": {"a": {"type": "str"}}, "notes": "One.", "description": "Own."})
+        else {
+            return;
+        };
+        let Json::Object(more) = json!({"options": {"a": {"type": "int", "default": 1}, "b": {}}, "notes": ["Two."], "description": ["x"], "author": "n"})
         else {
             return;
         };

@@ -4,7 +4,8 @@ use fancy_regex::{Captures, Regex};
 use std::sync::LazyLock;
 
 /// Matches macros such as `C(text)`. Parentheses and commas inside are escaped with a backslash.
-static MARKUP_PATTERN: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(r"\b(RV|[BCEILMOPRUV])\(((?:\\.|[^)\\])*)\)").ok());
+static MARKUP_PATTERN: LazyLock<Option<Regex>> =
+    LazyLock::new(|| Regex::new(r"\b(RV|[BCEILMOPRUV])\(((?:\\.|[^)\\])*)\)").ok());
 
 /// Returns `text` without markup.
 pub(super) fn plain(text: &str) -> String {
@@ -13,7 +14,9 @@ pub(super) fn plain(text: &str) -> String {
         let part = |number: usize| found.get(number).map_or("", |part| part.as_str());
         let inside = part(2).replace("\\)", ")").replace("\\,", ",").replace("\\\\", "\\");
         // Links have the form `text,target`.
-        let (first, second) = inside.rsplit_once(',').map_or((inside.as_str(), ""), |(first, second)| (first, second.trim()));
+        let (first, second) = inside
+            .rsplit_once(',')
+            .map_or((inside.as_str(), ""), |(first, second)| (first, second.trim()));
         match part(1) {
             "U" => inside,
             "L" => format!("{first} <{second}>"),

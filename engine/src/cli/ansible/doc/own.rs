@@ -18,7 +18,9 @@ pub(super) fn documentation(known: Known) -> Json {
         .as_array()
         .into_iter()
         .flatten()
-        .map(|arguments| serde_yaml::to_string(&json!([{ full.as_str(): arguments }])).unwrap_or_default())
+        .map(|arguments| {
+            serde_yaml::to_string(&json!([{ full.as_str(): arguments }])).unwrap_or_default()
+        })
         .collect::<Vec<_>>()
         .join("\n");
     json!({
@@ -89,7 +91,10 @@ fn option(argument: &Json) -> Json {
         }
     }
     if let Some(inner) = argument["options"].as_array() {
-        let inner: Map<String, Json> = inner.iter().filter_map(|one| Some((one["name"].as_str()?.to_owned(), self::option(one)))).collect();
+        let inner: Map<String, Json> = inner
+            .iter()
+            .filter_map(|one| Some((one["name"].as_str()?.to_owned(), self::option(one))))
+            .collect();
         say("suboptions", inner.into());
     }
     Json::Object(option)
@@ -120,13 +125,21 @@ mod tests {
         assert_eq!(copy["doc"]["plugin_name"], json!("ansible.builtin.copy"));
         let option = |name: &str| copy["doc"]["options"][name].clone();
         assert_eq!(option("dest")["required"], json!(true));
-        assert_eq!((&option("backup")["type"], &option("backup")["default"]), (&json!("bool"), &json!(false)));
+        assert_eq!(
+            (&option("backup")["type"], &option("backup")["default"]),
+            (&json!("bool"), &json!(false))
+        );
         let apt = documentation(Known::named("apt").expect("it is there"));
         let name = &apt["doc"]["options"]["name"];
         assert_eq!((&name["type"], &name["elements"]), (&json!("list"), &json!("str")));
         for known in Known::all() {
             let documented = documentation(known);
-            assert!(documented["doc"]["short_description"].as_str().is_some_and(|text| !text.is_empty()), "{documented}");
+            assert!(
+                documented["doc"]["short_description"]
+                    .as_str()
+                    .is_some_and(|text| !text.is_empty()),
+                "{documented}"
+            );
             assert!(documented["doc"]["options"].is_object());
         }
     }

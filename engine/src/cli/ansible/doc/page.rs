@@ -12,12 +12,18 @@ const MAX_WIDTH: usize = 80;
 pub(super) fn of(kind: &str, documented: &Json) -> String {
     let doc = &documented["doc"];
     let text = |name: &str| line(doc[name].as_str().unwrap_or_default()).into_owned();
-    let mut out = format!("> {} {} ({})\n\n", kind.to_uppercase(), text("plugin_name"), text("filename"));
-    let description = if doc["description"].is_null() { &doc["short_description"] } else { &doc["description"] };
+    let mut out =
+        format!("> {} {} ({})\n\n", kind.to_uppercase(), text("plugin_name"), text("filename"));
+    let description =
+        if doc["description"].is_null() { &doc["short_description"] } else { &doc["description"] };
     paragraphs(description).iter().for_each(|part| write_wrapped(part, 2, &mut out));
     if let Some(why) = doc.get("deprecated") {
         let _ = writeln!(out, "\nDEPRECATED: {}", one_line(&why["why"]));
-        let _ = writeln!(out, "  instead: {}", one_line(why.get("alternative").or(why.get("alternatives")).unwrap_or(&Json::Null)));
+        let _ = writeln!(
+            out,
+            "  instead: {}",
+            one_line(why.get("alternative").or(why.get("alternatives")).unwrap_or(&Json::Null))
+        );
     }
     if doc["options"].as_object().is_some_and(|all| !all.is_empty()) {
         out.push_str("\nOPTIONS (= indicates it is required):\n\n");
@@ -30,7 +36,8 @@ pub(super) fn of(kind: &str, documented: &Json) -> String {
             all.iter().for_each(|part| write_wrapped(&format!("* {part}"), 2, &mut out));
         }
     }
-    let others: Vec<String> = doc["seealso"].as_array().into_iter().flatten().map(see_also).collect();
+    let others: Vec<String> =
+        doc["seealso"].as_array().into_iter().flatten().map(see_also).collect();
     if !others.is_empty() {
         let _ = writeln!(out, "\nSEE ALSO:");
         others.iter().for_each(|part| write_wrapped(&format!("* {part}"), 2, &mut out));
@@ -42,7 +49,13 @@ pub(super) fn of(kind: &str, documented: &Json) -> String {
     match &documented["examples"] {
         Json::Null => {}
         Json::String(text) => _ = writeln!(out, "\nEXAMPLES:\n{}", lines(text.trim_matches('\n'))),
-        other => _ = writeln!(out, "\nEXAMPLES:\n{}", lines(serde_yaml::to_string(other).unwrap_or_default().trim_end())),
+        other => {
+            _ = writeln!(
+                out,
+                "\nEXAMPLES:\n{}",
+                lines(serde_yaml::to_string(other).unwrap_or_default().trim_end())
+            )
+        }
     }
     if documented["return"].as_object().is_some_and(|all| !all.is_empty()) {
         out.push_str("\nRETURN VALUES:\n\n");
@@ -54,9 +67,18 @@ pub(super) fn of(kind: &str, documented: &Json) -> String {
 
 /// Renders the page for a role.
 pub(super) fn of_role(name: &str, documented: &Json) -> String {
-    let mut out = format!("> ROLE: {} ({})\n", line(name), line(documented["path"].as_str().unwrap_or_default()));
+    let mut out = format!(
+        "> ROLE: {} ({})\n",
+        line(name),
+        line(documented["path"].as_str().unwrap_or_default())
+    );
     for (point, spec) in documented["entry_points"].as_object().into_iter().flatten() {
-        let _ = writeln!(out, "\nENTRY POINT: {} - {}\n", line(point), one_line(&spec["short_description"]));
+        let _ = writeln!(
+            out,
+            "\nENTRY POINT: {} - {}\n",
+            line(point),
+            one_line(&spec["short_description"])
+        );
         paragraphs(&spec["description"]).iter().for_each(|part| write_wrapped(part, 2, &mut out));
         if spec["options"].is_object() {
             out.push_str("\nOPTIONS (= indicates it is required):\n\n");
@@ -77,11 +99,21 @@ fn options(all: &Json, indent: usize, out: &mut String) {
         let mut facts: Vec<(&String, &Json)> = about.as_object().into_iter().flatten().collect();
         facts.sort_by_key(|(name, _)| name.as_str());
         for (name, value) in facts {
-            if !matches!(name.as_str(), "description" | "required" | "options" | "suboptions" | "contains" | "version_added_collection") {
+            if !matches!(
+                name.as_str(),
+                "description"
+                    | "required"
+                    | "options"
+                    | "suboptions"
+                    | "contains"
+                    | "version_added_collection"
+            ) {
                 write_wrapped(&format!("{name}: {}", one_line(value)), inner + 2, out);
             }
         }
-        for deeper in ["options", "suboptions", "contains"].iter().filter(|name| about[**name].is_object()) {
+        for deeper in
+            ["options", "suboptions", "contains"].iter().filter(|name| about[**name].is_object())
+        {
             let _ = writeln!(out, "{:inner$}{deeper}:\n", "");
             options(&about[*deeper], inner + 2, out);
         }
@@ -92,7 +124,11 @@ fn options(all: &Json, indent: usize, out: &mut String) {
 /// Formats one `seealso` entry as a line of text.
 fn see_also(other: &Json) -> String {
     let text = |name: &str| one_line(&other[name]);
-    let rest = if other["description"].is_null() { String::new() } else { format!(": {}", text("description")) };
+    let rest = if other["description"].is_null() {
+        String::new()
+    } else {
+        format!(": {}", text("description"))
+    };
     match (other.get("module"), other.get("plugin")) {
         (Some(_), _) => format!("Module {}{rest}", text("module")),
         (None, Some(_)) => format!("{} plugin {}{rest}", text("plugin_type"), text("plugin")),
@@ -124,7 +160,9 @@ fn write_wrapped(text: &str, indent: usize, out: &mut String) {
 pub(super) fn wrapped(text: &str, width: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
     for word in text.split_whitespace() {
-        let last = lines.last_mut().filter(|last| last.is_empty() || last.chars().count() + 1 + word.chars().count() <= width);
+        let last = lines.last_mut().filter(|last| {
+            last.is_empty() || last.chars().count() + 1 + word.chars().count() <= width
+        });
         match last {
             Some(last) if last.is_empty() => last.push_str(word),
             Some(last) => last.extend([" ", word]),

@@ -43,7 +43,8 @@ fn literal(text: &str) -> Option<String> {
     }
 }
 
-/// Decodes the Python escape sequence at the start of `text`, which follows a backslash, into `out`. Returns the rest of the text.
+/// Decodes the Python escape sequence at the start of `text`, which follows a backslash, into
+/// `out`. Returns the rest of the text.
 fn escape<'a>(text: &'a str, out: &mut String) -> &'a str {
     let mut letters = text.chars();
     let digits = match letters.next() {
@@ -62,7 +63,8 @@ fn escape<'a>(text: &'a str, out: &mut String) -> &'a str {
             return letters.as_str();
         }
     };
-    let number = letters.as_str().get(..digits).and_then(|number| u32::from_str_radix(number, 16).ok());
+    let number =
+        letters.as_str().get(..digits).and_then(|number| u32::from_str_radix(number, 16).ok());
     match number.and_then(char::from_u32) {
         Some(letter) => {
             out.push(letter);
@@ -88,6 +90,9 @@ mod tests {
         assert_eq!(text(source, "RETURN"), None);
         assert_eq!(text("RETURN = '''never ends", "RETURN"), None);
         assert_eq!(text("RETURN = returned('x')", "RETURN"), None);
-        assert_eq!(text("RETURN = '\\xzz\\U0001F600'", "RETURN").as_deref(), Some("\\xzz\u{1F600}"));
+        assert_eq!(
+            text("RETURN = '\\xzz\\U0001F600'", "RETURN").as_deref(),
+            Some("\\xzz\u{1F600}")
+        );
     }
 }

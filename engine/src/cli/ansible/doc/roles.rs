@@ -13,7 +13,8 @@ use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
 /// Files that may contain argument specs, relative to the role directory.
-const SPEC_FILES: [&str; 4] = ["meta/argument_specs.yml", "meta/argument_specs.yaml", "meta/main.yml", "meta/main.yaml"];
+const SPEC_FILES: [&str; 4] =
+    ["meta/argument_specs.yml", "meta/argument_specs.yaml", "meta/main.yml", "meta/main.yaml"];
 
 /// Role directories by role name. Roles in collections use fully qualified names.
 pub(super) struct Roles(BTreeMap<String, PathBuf>);
@@ -23,7 +24,11 @@ impl Roles {
     /// directories and in collections. The first role found with a given name wins.
     pub(super) fn of(config: &Config, given: &[PathBuf], base: &Path) -> Roles {
         let mut all = BTreeMap::new();
-        let folders = given.iter().cloned().chain([base.join("roles")]).chain(places(config, None, None).roles);
+        let folders = given
+            .iter()
+            .cloned()
+            .chain([base.join("roles")])
+            .chain(places(config, None, None).roles);
         for folder in folders {
             for name in folders_in(&folder) {
                 all.entry(name.clone()).or_insert_with(|| folder.join(name));
@@ -33,14 +38,16 @@ impl Roles {
             for collection in all_installed(Kind::Collection, &root.join("ansible_collections")) {
                 let folder = collection.path.join("roles");
                 for name in folders_in(&folder) {
-                    all.entry(format!("{}.{name}", collection.name)).or_insert_with(|| folder.join(name));
+                    all.entry(format!("{}.{name}", collection.name))
+                        .or_insert_with(|| folder.join(name));
                 }
             }
         }
         Roles(all)
     }
 
-    /// Returns as JSON the roles whose names contain all of `names`, each with its collection, description and entry points.
+    /// Returns as JSON the roles whose names contain all of `names`, each with its collection,
+    /// description and entry points.
     pub(super) fn listed(&self, names: &[String]) -> Json {
         let wanted = |name: &str| names.iter().all(|word| name.contains(word.as_str()));
         let listed = self.0.iter().filter(|(name, _)| wanted(name)).map(|(name, folder)| {
@@ -61,7 +68,8 @@ impl Roles {
         let mut all = argument_specs(folder);
         all.retain(|name, _| entry_point.is_none_or(|wanted| wanted == name));
         let path = std::path::absolute(folder).unwrap_or_else(|_| folder.clone());
-        (!all.is_empty()).then(|| json!({"collection": collection(name), "entry_points": all, "path": path}))
+        (!all.is_empty())
+            .then(|| json!({"collection": collection(name), "entry_points": all, "path": path}))
     }
 }
 
@@ -73,8 +81,15 @@ fn collection(name: &str) -> Option<String> {
 }
 
 fn folders_in(folder: &Path) -> Vec<String> {
-    let entries = std::fs::read_dir(folder).into_iter().flatten().flatten().filter(|entry| entry.path().is_dir());
-    entries.filter_map(|entry| entry.file_name().into_string().ok()).filter(|name| !name.starts_with('.')).collect()
+    let entries = std::fs::read_dir(folder)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .filter(|entry| entry.path().is_dir());
+    entries
+        .filter_map(|entry| entry.file_name().into_string().ok())
+        .filter(|name| !name.starts_with('.'))
+        .collect()
 }
 
 /// Reads a YAML file of a role as JSON, or returns `None` if it is missing or invalid.
@@ -85,14 +100,18 @@ fn read(folder: &Path, file: &str) -> Option<Json> {
 
 /// Returns a role's `argument_specs`, keyed by entry point.
 fn argument_specs(folder: &Path) -> Map<String, Json> {
-    let specs = SPEC_FILES.iter().find_map(|file| read(folder, file)?.get("argument_specs")?.as_object().cloned());
+    let specs = SPEC_FILES
+        .iter()
+        .find_map(|file| read(folder, file)?.get("argument_specs")?.as_object().cloned());
     specs.unwrap_or_default()
 }
 
 /// Returns a role's `galaxy_info.description`, or `UNDOCUMENTED`.
 fn description(folder: &Path) -> String {
     let about = SPEC_FILES[2..].iter().find_map(|file| read(folder, file));
-    let text = about.and_then(|about| Some(about.get("galaxy_info")?.get("description")?.as_str()?.trim().to_owned()));
+    let text = about.and_then(|about| {
+        Some(about.get("galaxy_info")?.get("description")?.as_str()?.trim().to_owned())
+    });
     text.filter(|text| !text.is_empty()).unwrap_or_else(|| "UNDOCUMENTED".to_owned())
 }
 
@@ -101,9 +120,15 @@ pub(super) fn list(all: &Json) -> String {
     let mut out = String::new();
     for (name, role) in all.as_object().into_iter().flatten() {
         let points = role["entry_points"].as_object().filter(|points| !points.is_empty());
-        let _ = writeln!(out, "{}{}", line(name), if points.is_some() { ":\n  specs:" } else { "" });
+        let _ =
+            writeln!(out, "{}{}", line(name), if points.is_some() { ":\n  specs:" } else { "" });
         for (point, text) in points.into_iter().flatten() {
-            let _ = writeln!(out, "    {:19} : {}", line(point), line(&super::markup::plain(text.as_str().unwrap_or_default())));
+            let _ = writeln!(
+                out,
+                "    {:19} : {}",
+                line(point),
+                line(&super::markup::plain(text.as_str().unwrap_or_default()))
+            );
         }
     }
     out

@@ -9,27 +9,43 @@ const COMMENT_COLUMN: usize = 30;
 /// The maximum width of a comment.
 const COMMENT_WIDTH: usize = 50;
 
-/// Returns a snippet that uses a plugin with all its options: a commented task for a module, a `lookup(…)` call for a lookup, or else a
-/// commented `plugin:` configuration.
+/// Returns a snippet that uses a plugin with all its options: a commented task for a module, a
+/// `lookup(…)` call for a lookup, or else a commented `plugin:` configuration.
 pub(super) fn of(kind: &str, name: &str, documented: &Json) -> String {
     let doc = &documented["doc"];
     let all = doc["options"].as_object();
     if kind == "lookup" {
-        let options: String =
-            all.into_iter().flatten().filter(|(option, _)| *option != "_terms").map(|(option, _)| format!(", {option}=…")).collect();
+        let options: String = all
+            .into_iter()
+            .flatten()
+            .filter(|(option, _)| *option != "_terms")
+            .map(|(option, _)| format!(", {option}=…"))
+            .collect();
         return format!("lookup('{name}', 'term'{options})\n");
     }
     let (head, indent) = match kind {
-        "module" => (format!("- name: {}\n  {name}:\n", paragraphs(&doc["short_description"]).join(" ").replace(": ", " - ")), 6),
+        "module" => (
+            format!(
+                "- name: {}\n  {name}:\n",
+                paragraphs(&doc["short_description"]).join(" ").replace(": ", " - ")
+            ),
+            6,
+        ),
         _ => (format!("plugin: {}\n", doc["plugin_name"].as_str().unwrap_or(name)), 0),
     };
     let mut out = head;
-    for (option, about) in all.into_iter().flatten().filter(|(option, _)| *option != "plugin" || kind == "module") {
+    for (option, about) in
+        all.into_iter().flatten().filter(|(option, _)| *option != "plugin" || kind == "module")
+    {
         let required = if about["required"] == Json::Bool(true) { "(required) " } else { "" };
         let text = format!("{required}{}", paragraphs(&about["description"]).join(" "));
         let key = format!("{:indent$}{option}:", "");
         for (number, part) in page::wrapped(&text, COMMENT_WIDTH).iter().enumerate() {
-            let _ = writeln!(out, "{:COMMENT_COLUMN$} # {part}", if number == 0 { key.as_str() } else { "" });
+            let _ = writeln!(
+                out,
+                "{:COMMENT_COLUMN$} # {part}",
+                if number == 0 { key.as_str() } else { "" }
+            );
         }
     }
     out

@@ -12,12 +12,21 @@ use language::diagnostic::Result;
 use protocol::value::{Map, Value};
 use services::aws::{Chain, Chosen, Client, Query, Shape, endpoint};
 
-pub(in crate::inventory::plugins) const PLUGIN: Plugin =
-    Plugin { name: "amazon.aws.aws_rds", earlier: &[], endings: &["aws_rds"], beyond: &[], group: Some("aws_rds"), ask, hosts };
+pub(in crate::inventory::plugins) const PLUGIN: Plugin = Plugin {
+    name: "amazon.aws.aws_rds",
+    earlier: &[],
+    endings: &["aws_rds"],
+    beyond: &[],
+    group: Some("aws_rds"),
+    ask,
+    hosts,
+};
 
 /// The resource kinds to list: the API action, the list element and the item type.
-const KINDS: [(&str, &str, &str); 2] =
-    [("DescribeDBInstances", "DBInstances", "DBInstance"), ("DescribeDBClusters", "DBClusters", "DBCluster")];
+const KINDS: [(&str, &str, &str); 2] = [
+    ("DescribeDBInstances", "DBInstances", "DBInstance"),
+    ("DescribeDBClusters", "DBClusters", "DBCluster"),
+];
 
 /// Fetches the RDS instances, and with `include_clusters` the clusters, in the configured regions
 /// or all regions.
@@ -26,7 +35,8 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     let region = region.unwrap_or_else(|| "us-east-1".into());
     let mut regions = options.texts("regions")?;
     if regions.is_empty() {
-        regions = regions_of(&connection_of("ec2", &region, url.as_deref(), &chosen, options)?, options)?;
+        regions =
+            regions_of(&connection_of("ec2", &region, url.as_deref(), &chosen, options)?, options)?;
     }
     let kinds = if options.flag("include_clusters", false)? { &KINDS[..] } else { &KINDS[..1] };
     let filters = options.value(&["filters"])?.unwrap_or_default();
@@ -35,7 +45,12 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     let mut questions = Vec::new();
     for (action, list, structure) in kinds {
         for region in &regions {
-            questions.push((connection_in(&first, region, url.as_deref(), &chosen, options), *action, *list, *structure));
+            questions.push((
+                connection_in(&first, region, url.as_deref(), &chosen, options),
+                *action,
+                *list,
+                *structure,
+            ));
         }
     }
     let found = services::side_by_side(&questions, |(client, action, list, structure)| {
@@ -48,10 +63,20 @@ fn ask(options: &Options<'_>) -> Result<Value> {
 }
 
 /// Returns a copy of the RDS client `first` for another region.
-fn connection_in<'a>(first: &Client<'a>, region: &str, url: Option<&str>, chosen: &Chosen, options: &'a Options<'_>) -> Client<'a> {
+fn connection_in<'a>(
+    first: &Client<'a>,
+    region: &str,
+    url: Option<&str>,
+    chosen: &Chosen,
+    options: &'a Options<'_>,
+) -> Client<'a> {
     let chain = Chain::new(&options.around, region);
     let usual = || endpoint("rds", region, chain.profile(chosen), &chain.profiles, &options.around);
-    Client { region: region.to_owned(), endpoint: url.map_or_else(usual, str::to_owned), ..first.clone() }
+    Client {
+        region: region.to_owned(),
+        endpoint: url.map_or_else(usual, str::to_owned),
+        ..first.clone()
+    }
 }
 
 /// Fetches all pages of the RDS call `action` with these filters. `list` is the XML element that
@@ -92,23 +117,47 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
         statuses if statuses.is_empty() => vec!["creating".to_owned(), "available".to_owned()],
         statuses => statuses,
     };
-    let (before, after) =
-        (options.text(&["hostvars_prefix"])?.unwrap_or_default(), options.text(&["hostvars_suffix"])?.unwrap_or_default());
+    let (before, after) = (
+        options.text(&["hostvars_prefix"])?.unwrap_or_default(),
+        options.text(&["hostvars_suffix"])?.unwrap_or_default(),
+    );
     let mut found = Vec::new();
     for database in answer.as_list().unwrap_or_default() {
-        let text = |names: [&str; 2]| names.iter().find_map(|name| database.get(name)).map(ToString::to_string).unwrap_or_default();
-        if !statuses.iter().any(|wanted| wanted == "all" || *wanted == text(["db_instance_status", "status"])) {
+        let text = |names: [&str; 2]| {
+            names
+                .iter()
+                .find_map(|name| database.get(name))
+                .map(ToString::to_string)
+                .unwrap_or_default()
+        };
+        if !statuses
+            .iter()
+            .any(|wanted| wanted == "all" || *wanted == text(["db_instance_status", "status"]))
+        {
             continue;
         }
         let mut vars = database.as_map().cloned().unwrap_or_default();
         let tags = tags_in(database, "tag_list");
-        let zone = database.get("availability_zone").or_else(|| database.get("availability_zones")?.as_list()?.first());
+        let zone = database
+            .get("availability_zone")
+            .or_else(|| database.get("availability_zones")?.as_list()?.first());
         let zone = zone.map(ToString::to_string).unwrap_or_default();
         let region: String = zone.chars().take(zone.chars().count().saturating_sub(1)).collect();
-        let more = [("rds_tags", Value::from(tags.clone())), ("tags", tags.into()), ("region", region.into())];
+        let more = [
+            ("rds_tags", Value::from(tags.clone())),
+            ("tags", tags.into()),
+            ("region", region.into()),
+        ];
         vars.extend(more.map(|(name, value)| (Value::str(name), value)));
-        let vars: Map = vars.into_iter().map(|(name, value)| (Value::from(format!("{before}{name}{after}")), value)).collect();
-        found.push(Found { names: vec![text(["db_instance_identifier", "db_cluster_identifier"])], vars, ..Found::default() });
+        let vars: Map = vars
+            .into_iter()
+            .map(|(name, value)| (Value::from(format!("{before}{name}{after}")), value))
+            .collect();
+        found.push(Found {
+            names: vec![text(["db_instance_identifier", "db_cluster_identifier"])],
+            vars,
+            ..Found::default()
+        });
     }
     Ok(Findings { hosts: found, ..Findings::default() })
 }

@@ -43,19 +43,34 @@ fn id_of(thing: &Json) -> String {
 
 /// Fetches all items of an Azure list, following `nextLink`.
 fn all(api: &Api<'_>, path: &str) -> services::Result<Vec<Json>> {
-    let next = |page: &Json| page.get("nextLink").and_then(Json::as_str).filter(|link| !link.is_empty()).map(str::to_owned);
+    let next = |page: &Json| {
+        page.get("nextLink")
+            .and_then(Json::as_str)
+            .filter(|link| !link.is_empty())
+            .map(str::to_owned)
+    };
     api.pages(path, "value", next)
 }
 
 /// Fetches each resource in `wanted` that is missing from `known`, at its ID followed by `end`, and
 /// adds it to `known`. A 403 or 404 is stored as null.
-fn fetch_missing(api: &Api<'_>, wanted: &[String], end: &str, version: &str, known: &mut ResourcesById) -> services::Result<()> {
-    let missing: Vec<&String> = wanted.iter().filter(|id| !id.is_empty() && !known.contains_key(&id.to_lowercase())).collect();
-    let found = services::side_by_side(&missing, |id| match api.get(&format!("{id}{end}?{version}")) {
-        // The resource was just deleted, or this account cannot see it.
-        Err(failure) if matches!(failure.status, Some(403 | 404)) => Ok(Json::Null),
-        answer => answer,
-    })?;
+fn fetch_missing(
+    api: &Api<'_>,
+    wanted: &[String],
+    end: &str,
+    version: &str,
+    known: &mut ResourcesById,
+) -> services::Result<()> {
+    let missing: Vec<&String> = wanted
+        .iter()
+        .filter(|id| !id.is_empty() && !known.contains_key(&id.to_lowercase()))
+        .collect();
+    let found =
+        services::side_by_side(&missing, |id| match api.get(&format!("{id}{end}?{version}")) {
+            // The resource was just deleted, or this account cannot see it.
+            Err(failure) if matches!(failure.status, Some(403 | 404)) => Ok(Json::Null),
+            answer => answer,
+        })?;
     known.extend(missing.iter().map(|id| id.to_lowercase()).zip(found));
     Ok(())
 }
@@ -72,7 +87,11 @@ const IP_CONFIGURATIONS_POINTER: &str = "/properties/ipConfigurations";
 
 /// Fetches the virtual machines of the configured resource groups and scale sets.
 fn ask(options: &Options<'_>) -> Result<Value> {
-    let mut chosen = Chosen { source: options.text(&["auth_source"])?, profile: options.text(&["profile"])?, ..Chosen::default() };
+    let mut chosen = Chosen {
+        source: options.text(&["auth_source"])?,
+        profile: options.text(&["profile"])?,
+        ..Chosen::default()
+    };
     for (name, _) in FIELDS {
         chosen.fields.extend(options.text(&[name])?.map(|value| (name, value)));
     }
@@ -83,64 +102,116 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     }
     let sets = options.texts("include_vmss_resource_groups")?;
     let found = machines(&chosen, &groups, &sets, options);
-    found.map(|found| Value::list(found.iter().map(Value::from_json))).map_err(|failure| options.failed(*failure))
+    found
+        .map(|found| Value::list(found.iter().map(Value::from_json)))
+        .map_err(|failure| options.failed(*failure))
 }
 
 /// Fetches the virtual machines in the resource groups `groups` and those of the scale sets in the
 /// resource groups `sets`, each with its state, network interfaces and public addresses.
-fn machines(chosen: &Chosen, groups: &[String], sets: &[String], options: &Options<'_>) -> services::Result<Vec<Json>> {
+fn machines(
+    chosen: &Chosen,
+    groups: &[String],
+    sets: &[String],
+    options: &Options<'_>,
+) -> services::Result<Vec<Json>> {
     let account = Account::find(chosen, &options.around)?;
     let api = account.manager()?;
     let root = format!("/subscriptions/{}", account.subscription(&api)?);
     let places = |groups: &[String]| -> Vec<String> {
         match groups.iter().any(|name| name == "*") {
             true => vec![root.clone()],
-            false => groups.iter().map(|name| format!("{root}/resourceGroups/{}", services::encoded(name))).collect(),
+            false => groups
+                .iter()
+                .map(|name| format!("{root}/resourceGroups/{}", services::encoded(name)))
+                .collect(),
         }
     };
     let listed = |groups: &[String], kind: &str, version: &str| -> services::Result<Vec<Json>> {
-        let lists = services::side_by_side(&places(groups), |place| all(&api, &format!("{place}/providers/{kind}?{version}")))?;
+        let lists = services::side_by_side(&places(groups), |place| {
+            all(&api, &format!("{place}/providers/{kind}?{version}"))
+        })?;
         Ok(lists.into_iter().flatten().collect())
     };
     let mut machines = listed(groups, "Microsoft.Compute/virtualMachines", COMPUTE)?;
-    let table = |items: Vec<Json>| -> ResourcesById { items.into_iter().map(|item| (id_of(&item), item)).collect() };
-    let (mut states, mut cards, mut addresses) = (ResourcesById::new(), ResourcesById::new(), ResourcesById::new());
+    let table = |items: Vec<Json>| -> ResourcesById {
+        items.into_iter().map(|item| (id_of(&item), item)).collect()
+    };
+    let (mut states, mut cards, mut addresses) =
+        (ResourcesById::new(), ResourcesById::new(), ResourcesById::new());
     if groups.iter().any(|name| name == "*") && machines.len() > 1 {
         // Three list requests replace three requests per machine.
-        let running = all(&api, &format!("{root}/providers/Microsoft.Compute/virtualMachines?{COMPUTE}&statusOnly=true"))?;
-        states = running.iter().filter_map(|one| Some((id_of(one), one.pointer("/properties/instanceView")?.clone()))).collect();
+        let running = all(
+            &api,
+            &format!(
+                "{root}/providers/Microsoft.Compute/virtualMachines?{COMPUTE}&statusOnly=true"
+            ),
+        )?;
+        states = running
+            .iter()
+            .filter_map(|one| Some((id_of(one), one.pointer("/properties/instanceView")?.clone())))
+            .collect();
         cards = table(listed(groups, "Microsoft.Network/networkInterfaces", NETWORK)?);
         addresses = table(listed(groups, "Microsoft.Network/publicIPAddresses", NETWORK)?);
     }
-    for set in if sets.is_empty() { Vec::new() } else { listed(sets, "Microsoft.Compute/virtualMachineScaleSets", COMPUTE)? } {
+    for set in if sets.is_empty() {
+        Vec::new()
+    } else {
+        listed(sets, "Microsoft.Compute/virtualMachineScaleSets", COMPUTE)?
+    } {
         let id = set.get("id").and_then(Json::as_str).unwrap_or_default().to_owned();
         // Machines in flexible scale sets are already in the standalone list.
         if set.pointer("/properties/orchestrationMode").and_then(Json::as_str) == Some("Flexible") {
             continue;
         }
-        cards.extend(table(all(&api, &format!("{id}/networkInterfaces?{SCALE_SET_NETWORK_VERSION}"))?));
-        for mut machine in all(&api, &format!("{id}/virtualMachines?{COMPUTE}&$expand=instanceView"))? {
-            states.extend(machine.pointer("/properties/instanceView").map(|state| (id_of(&machine), state.clone())));
+        cards.extend(table(all(
+            &api,
+            &format!("{id}/networkInterfaces?{SCALE_SET_NETWORK_VERSION}"),
+        )?));
+        for mut machine in
+            all(&api, &format!("{id}/virtualMachines?{COMPUTE}&$expand=instanceView"))?
+        {
+            states.extend(
+                machine
+                    .pointer("/properties/instanceView")
+                    .map(|state| (id_of(&machine), state.clone())),
+            );
             machine["vmss"] = serde_json::json!({"id": id, "name": set.get("name")});
             machines.push(machine);
         }
     }
-    let own: Vec<String> = machines.iter().filter_map(|machine| machine["id"].as_str()).map(str::to_owned).collect();
+    let own: Vec<String> =
+        machines.iter().filter_map(|machine| machine["id"].as_str()).map(str::to_owned).collect();
     fetch_missing(&api, &own, "/instanceView", COMPUTE, &mut states)?;
-    let wanted: Vec<String> = machines.iter().flat_map(|machine| ids(machine, INTERFACES_POINTER, "/id")).collect();
-    fetch_missing(&api, &wanted, "", NETWORK, &mut cards)?;
     let wanted: Vec<String> =
-        cards.values().flat_map(|card| ids(card, IP_CONFIGURATIONS_POINTER, "/properties/publicIPAddress/id")).collect();
+        machines.iter().flat_map(|machine| ids(machine, INTERFACES_POINTER, "/id")).collect();
+    fetch_missing(&api, &wanted, "", NETWORK, &mut cards)?;
+    let wanted: Vec<String> = cards
+        .values()
+        .flat_map(|card| ids(card, IP_CONFIGURATIONS_POINTER, "/properties/publicIPAddress/id"))
+        .collect();
     fetch_missing(&api, &wanted, "", NETWORK, &mut addresses)?;
     for machine in &mut machines {
         let of = |ids: Vec<String>, known: &ResourcesById| -> Vec<Json> {
-            ids.iter().filter_map(|id| known.get(&id.to_lowercase())).filter(|it| !it.is_null()).cloned().collect()
+            ids.iter()
+                .filter_map(|id| known.get(&id.to_lowercase()))
+                .filter(|it| !it.is_null())
+                .cloned()
+                .collect()
         };
         let own = of(ids(machine, INTERFACES_POINTER, "/id"), &cards);
-        let outside: Vec<Json> =
-            own.iter().flat_map(|card| of(ids(card, IP_CONFIGURATIONS_POINTER, "/properties/publicIPAddress/id"), &addresses)).collect();
+        let outside: Vec<Json> = own
+            .iter()
+            .flat_map(|card| {
+                of(
+                    ids(card, IP_CONFIGURATIONS_POINTER, "/properties/publicIPAddress/id"),
+                    &addresses,
+                )
+            })
+            .collect();
         let state = states.get(&id_of(machine)).cloned().unwrap_or_default();
-        (machine["state"], machine["cards"], machine["addresses"]) = (state, own.into(), outside.into());
+        (machine["state"], machine["cards"], machine["addresses"]) =
+            (state, own.into(), outside.into());
     }
     Ok(machines)
 }
@@ -156,7 +227,9 @@ fn default_host_name(machine: &Value, plain: bool) -> String {
 /// Returns a machine's host variables.
 fn variables(machine: &Value, name: &str) -> Map {
     let text = |way: &str| at(machine, way).map(|value| value.to_string());
-    let list = |way: &str| at(machine, way).and_then(|list| list.as_list().map(<[Value]>::to_vec)).unwrap_or_default();
+    let list = |way: &str| {
+        at(machine, way).and_then(|list| list.as_list().map(<[Value]>::to_vec)).unwrap_or_default()
+    };
     let mut cards = list("cards");
     // Put the primary interface first, because its address is used to connect.
     cards.sort_by_key(|card| !at(card, "properties.primary").is_some_and(|flag| flag.truthy()));
@@ -168,27 +241,43 @@ fn variables(machine: &Value, name: &str) -> Map {
         .filter_map(|all| all.as_list().map(<[Value]>::to_vec))
         .flatten()
         .collect();
-    let of_parts = |way: &str| -> Vec<Value> { parts.iter().filter_map(|part| at(part, way)).collect() };
+    let of_parts =
+        |way: &str| -> Vec<Value> { parts.iter().filter_map(|part| at(part, way)).collect() };
     let addresses = list("addresses");
-    let outside = |way: &str| -> Vec<Value> { addresses.iter().filter_map(|one| at(one, way)).collect() };
-    let (public, private) = (outside("properties.ipAddress"), of_parts("properties.privateIPAddress"));
+    let outside =
+        |way: &str| -> Vec<Value> { addresses.iter().filter_map(|one| at(one, way)).collect() };
+    let (public, private) =
+        (outside("properties.ipAddress"), of_parts("properties.privateIPAddress"));
     let status = |kind: &str| {
-        let codes = list("state.statuses").into_iter().filter_map(|status| status.get("code").map(ToString::to_string));
-        codes.filter_map(|code| code.strip_prefix(kind).map(|state| Value::from(state.to_lowercase()))).next()
+        let codes = list("state.statuses")
+            .into_iter()
+            .filter_map(|status| status.get("code").map(ToString::to_string));
+        codes
+            .filter_map(|code| {
+                code.strip_prefix(kind).map(|state| Value::from(state.to_lowercase()))
+            })
+            .next()
     };
     let picked = |way: &str, names: &[(&str, &str)]| {
-        at(machine, way).map(|of| Value::map(names.iter().map(|(name, own)| (*name, at(&of, own).unwrap_or_default()))))
+        at(machine, way).map(|of| {
+            Value::map(names.iter().map(|(name, own)| (*name, at(&of, own).unwrap_or_default())))
+        })
     };
-    let system = text("properties.storageProfile.osDisk.osType").unwrap_or_else(|| "unknown".into()).to_lowercase();
-    let disk = picked("properties.storageProfile.osDisk", &[("name", "name"), ("id", "managedDisk.id")]).map(|disk| {
-        let mut disk = disk.as_map().cloned().unwrap_or_default();
-        disk.insert(Value::str("operating_system_type"), Value::str(&system));
-        disk.into()
-    });
+    let system = text("properties.storageProfile.osDisk.osType")
+        .unwrap_or_else(|| "unknown".into())
+        .to_lowercase();
+    let disk =
+        picked("properties.storageProfile.osDisk", &[("name", "name"), ("id", "managedDisk.id")])
+            .map(|disk| {
+                let mut disk = disk.as_map().cloned().unwrap_or_default();
+                disk.insert(Value::str("operating_system_type"), Value::str(&system));
+                disk.into()
+            });
     let data = list("properties.storageProfile.dataDisks");
     let data = data.iter().map(|disk| {
         Value::map(
-            [("name", "name"), ("lun", "lun"), ("id", "managedDisk.id")].map(|(name, way)| (name, at(disk, way).unwrap_or_default())),
+            [("name", "name"), ("lun", "lun"), ("id", "managedDisk.id")]
+                .map(|(name, way)| (name, at(disk, way).unwrap_or_default())),
         )
     });
     let public_addresses = addresses.iter().map(|one| {
@@ -206,7 +295,9 @@ fn variables(machine: &Value, name: &str) -> Map {
         ("availability_zone", at(machine, "zones").unwrap_or_default()),
         (
             "computer_name",
-            at(machine, "state.computerName").or_else(|| at(machine, "properties.osProfile.computerName")).unwrap_or_default(),
+            at(machine, "state.computerName")
+                .or_else(|| at(machine, "properties.osProfile.computerName"))
+                .unwrap_or_default(),
         ),
         ("creation_time", at(machine, "properties.timeCreated").unwrap_or_default()),
         ("data_disks", Value::list(data)),
@@ -214,10 +305,16 @@ fn variables(machine: &Value, name: &str) -> Map {
         ("id", at(machine, "id").unwrap_or_default()),
         (
             "image",
-            picked("properties.storageProfile.imageReference", &["offer", "publisher", "sku", "version"].map(|name| (name, name)))
-                .unwrap_or_else(empty),
+            picked(
+                "properties.storageProfile.imageReference",
+                &["offer", "publisher", "sku", "version"].map(|name| (name, name)),
+            )
+            .unwrap_or_else(empty),
         ),
-        ("license_type", at(machine, "properties.licenseType").unwrap_or_else(|| Value::str("Unknown"))),
+        (
+            "license_type",
+            at(machine, "properties.licenseType").unwrap_or_else(|| Value::str("Unknown")),
+        ),
         ("location", at(machine, "location").unwrap_or_default()),
         ("mac_address", of_cards("properties.macAddress")),
         ("name", at(machine, "name").unwrap_or_default()),
@@ -231,7 +328,11 @@ fn variables(machine: &Value, name: &str) -> Map {
         ("plan", at(machine, "plan.name").unwrap_or_default()),
         ("powerstate", status("PowerState/").unwrap_or_default()),
         ("private_ipv4_addresses", Value::list(private)),
-        ("provisioning_state", text("properties.provisioningState").map_or(Value::Null, |state| state.to_lowercase().into())),
+        (
+            "provisioning_state",
+            text("properties.provisioningState")
+                .map_or(Value::Null, |state| state.to_lowercase().into()),
+        ),
         ("public_dns_hostnames", Value::list(outside("properties.dnsSettings.fqdn"))),
         ("public_ip_address", Value::list(public_addresses)),
         ("public_ipv4_address", Value::list(public)),
@@ -241,7 +342,10 @@ fn variables(machine: &Value, name: &str) -> Map {
         ("security_group_id", guards),
         ("subnet", Value::list(of_parts("properties.subnet"))),
         ("tags", at(machine, "tags").unwrap_or_else(empty)),
-        ("virtual_machine_size", at(machine, "properties.hardwareProfile.vmSize").unwrap_or_default()),
+        (
+            "virtual_machine_size",
+            at(machine, "properties.hardwareProfile.vmSize").unwrap_or_default(),
+        ),
         ("vmid", at(machine, "properties.vmId").unwrap_or_default()),
         ("vmss", at(machine, "vmss").unwrap_or_else(empty)),
     ]
@@ -262,7 +366,8 @@ struct Expressions<'a> {
 }
 
 impl Expressions<'_> {
-    /// Returns a result unchanged in strict mode, and otherwise replaces an error with the default value.
+    /// Returns a result unchanged in strict mode, and otherwise replaces an error with the default
+    /// value.
     fn forgiven<T: Default>(&self, said: Result<T>) -> Result<T> {
         if self.strict { said } else { Ok(said.unwrap_or_default()) }
     }
@@ -290,7 +395,9 @@ impl Expressions<'_> {
     /// Returns a machine's host name: the first truthy expression in `hostnames`, or else the
     /// default `usual`.
     fn name(&self, usual: &str, known: &Map) -> Result<String> {
-        for expression in self.options.file.get("hostnames").and_then(Node::as_list).unwrap_or_default() {
+        for expression in
+            self.options.file.get("hostnames").and_then(Node::as_list).unwrap_or_default()
+        {
             if expression.as_str() == Some("default") {
                 return Ok(usual.to_owned());
             }
@@ -311,10 +418,12 @@ impl Expressions<'_> {
     }
 }
 
-/// Turns the fetched machines that pass the host filters into inventory hosts, with `hostvar_expressions` and `conditional_groups` applied.
+/// Turns the fetched machines that pass the host filters into inventory hosts, with
+/// `hostvar_expressions` and `conditional_groups` applied.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     let plain = options.flag("plain_host_names", false)?;
-    let expressions = Expressions { options, strict: options.flag("fail_on_template_errors", true)? };
+    let expressions =
+        Expressions { options, strict: options.flag("fail_on_template_errors", true)? };
     let mut found = Vec::new();
     for machine in answer.as_list().unwrap_or_default() {
         let usual = default_host_name(machine, plain);

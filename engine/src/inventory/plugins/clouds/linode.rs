@@ -12,8 +12,15 @@ use protocol::value::{Map, Value};
 use serde_json::Value as Json;
 use services::{Api, Failure};
 
-pub(in crate::inventory::plugins) const PLUGIN: Plugin =
-    Plugin { name: "community.general.linode", earlier: &[], endings: &["linode"], beyond: &[], group: None, ask, hosts };
+pub(in crate::inventory::plugins) const PLUGIN: Plugin = Plugin {
+    name: "community.general.linode",
+    earlier: &[],
+    endings: &["linode"],
+    beyond: &[],
+    group: None,
+    ask,
+    hosts,
+};
 
 /// Fetches all Linode instances, with the details of their addresses if `ip_style` is `api`.
 fn ask(options: &Options<'_>) -> Result<Value> {
@@ -21,8 +28,12 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     // These are the Linode CLI's environment variables.
     let host = options.around.get("LINODE_CLI_API_HOST").unwrap_or("api.linode.com");
     let (scheme, version) = ("LINODE_CLI_API_SCHEME", "LINODE_CLI_API_VERSION");
-    let (scheme, version) = (options.around.get(scheme).unwrap_or("https"), options.around.get(version).unwrap_or("v4"));
-    let api = Api::new("Linode", format!("{scheme}://{host}/{version}"), &options.around).bearing(&token);
+    let (scheme, version) = (
+        options.around.get(scheme).unwrap_or("https"),
+        options.around.get(version).unwrap_or("v4"),
+    );
+    let api =
+        Api::new("Linode", format!("{scheme}://{host}/{version}"), &options.around).bearing(&token);
     let all = |path: &str| {
         let next = |page: &Json| {
             let (at, last) = (page.get("page")?.as_u64()?, page.get("pages")?.as_u64()?);
@@ -33,7 +44,10 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     let failed = |failure: Box<Failure>| options.failed(*failure);
     let mut instances = all("/linode/instances").map_err(failed)?;
     if options.text(&["ip_style"])?.as_deref() == Some("api") {
-        let told = services::side_by_side(&instances, |one| api.get(&format!("/linode/instances/{}/ips", one["id"]))).map_err(failed)?;
+        let told = services::side_by_side(&instances, |one| {
+            api.get(&format!("/linode/instances/{}/ips", one["id"]))
+        })
+        .map_err(failed)?;
         for (instance, addresses) in instances.iter_mut().zip(told) {
             instance["addresses"] = addresses;
         }
@@ -43,13 +57,23 @@ fn ask(options: &Options<'_>) -> Result<Value> {
 
 /// Turns the fetched instances that match `regions`, `types` and `tags` into inventory hosts.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
-    let (regions, types, tags) = (options.texts("regions")?, options.texts("types")?, options.texts("tags")?);
+    let (regions, types, tags) =
+        (options.texts("regions")?, options.texts("types")?, options.texts("tags")?);
     let mut found = Vec::new();
     for instance in answer.as_list().unwrap_or_default() {
         let text = |name: &str| instance.get(name).map(ToString::to_string).unwrap_or_default();
-        let own: Vec<String> = instance.get("tags").and_then(Value::as_list).unwrap_or_default().iter().map(ToString::to_string).collect();
-        let fits = |wanted: &[String], is: &str| wanted.is_empty() || wanted.iter().any(|one| one == is);
-        if !fits(&regions, &text("region")) || !fits(&types, &text("type")) || !tags.is_empty() && !tags.iter().any(|tag| own.contains(tag))
+        let own: Vec<String> = instance
+            .get("tags")
+            .and_then(Value::as_list)
+            .unwrap_or_default()
+            .iter()
+            .map(ToString::to_string)
+            .collect();
+        let fits =
+            |wanted: &[String], is: &str| wanted.is_empty() || wanted.iter().any(|one| one == is);
+        if !fits(&regions, &text("region"))
+            || !fits(&types, &text("type"))
+            || !tags.is_empty() && !tags.iter().any(|tag| own.contains(tag))
         {
             continue;
         }
@@ -63,13 +87,21 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     Ok(Findings { hosts: found, ..Findings::default() })
 }
 
-/// Returns the `ipv4` and `ipv6…` host variables with the API's full details of each address, for `ip_style: api`.
+/// Returns the `ipv4` and `ipv6…` host variables with the API's full details of each address, for
+/// `ip_style: api`.
 fn told(addresses: &Value) -> Map {
     let part = |way: &str| at(addresses, way);
-    let four = ["public", "private", "shared", "reserved"].iter().filter_map(|kind| part(&format!("ipv4.{kind}")));
-    let four: Vec<Value> = four.filter_map(|list| list.as_list().map(<[Value]>::to_vec)).flatten().collect();
+    let four = ["public", "private", "shared", "reserved"]
+        .iter()
+        .filter_map(|kind| part(&format!("ipv4.{kind}")));
+    let four: Vec<Value> =
+        four.filter_map(|list| list.as_list().map(<[Value]>::to_vec)).flatten().collect();
     let mut vars = Map::from_iter([(Value::str("ipv4"), Value::list(four))]);
-    for (name, way) in [("ipv6", "ipv6.slaac"), ("ipv6_link_local", "ipv6.link_local"), ("ipv6_ranges", "ipv6.global")] {
+    for (name, way) in [
+        ("ipv6", "ipv6.slaac"),
+        ("ipv6_link_local", "ipv6.link_local"),
+        ("ipv6_ranges", "ipv6.global"),
+    ] {
         vars.extend(part(way).map(|value| (Value::str(name), value)));
     }
     vars

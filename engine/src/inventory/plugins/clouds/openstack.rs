@@ -41,7 +41,8 @@ const SERVER: &str = "access_ipv4=accessIPv4 access_ipv6=accessIPv6 addresses ad
 const FLAVOR: &str = "description disk ephemeral extra_specs id=original_name is_disabled location name=original_name original_name ram \
     rxtx_factor swap vcpus";
 const IMAGE: &str = "id links location name properties";
-const ATTACHED: &str = "attachment_id bdm_id delete_on_termination device id location name tag volume_id";
+const ATTACHED: &str =
+    "attachment_id bdm_id delete_on_termination device id location name tag volume_id";
 /// The volume fields that `expand_hostvars` exposes.
 const VOLUME: &str = "attachments availability_zone backup_id cluster_name consistency_group_id=consistencygroup_id consumes_quota created_at \
     description encryption_key_id extended_replication_status=os-volume-replication:extended_status group_id host=os-vol-host-attr:host id \
@@ -67,15 +68,21 @@ fn pick_fields(item: &Value, names: &str) -> Map {
 /// environment.
 fn clouds(options: &Options<'_>) -> Result<Vec<(String, Json)>> {
     let around = &options.around;
-    let mut places: Vec<PathBuf> = options.texts("clouds_yaml_path")?.iter().map(|path| around.path(path)).collect();
+    let mut places: Vec<PathBuf> =
+        options.texts("clouds_yaml_path")?.iter().map(|path| around.path(path)).collect();
     places.extend(around.get("OS_CLIENT_CONFIG_FILE").map(|path| around.path(path)));
     for folder in [".", "~/.config/openstack", "/etc/openstack"] {
-        places.extend(["clouds.yaml", "clouds.yml", "clouds.json"].map(|name| around.path(folder).join(name)));
+        places.extend(
+            ["clouds.yaml", "clouds.yml", "clouds.json"].map(|name| around.path(folder).join(name)),
+        );
     }
     places.extend(["/etc/ansible/openstack.yaml", "/etc/ansible/openstack.yml"].map(PathBuf::from));
     let read = |path: &PathBuf| -> Result<Option<Json>> {
         let Ok(text) = std::fs::read_to_string(path) else { return Ok(None) };
-        let wrong = |e: serde_yaml::Error| options.failed(Failure::new(format!("cannot read {}", path.display())).note(e.to_string()));
+        let wrong = |e: serde_yaml::Error| {
+            options
+                .failed(Failure::new(format!("cannot read {}", path.display())).note(e.to_string()))
+        };
         serde_yaml::from_str(&text).map(Some).map_err(wrong)
     };
     let mut found = Vec::new();
@@ -86,14 +93,20 @@ fn clouds(options: &Options<'_>) -> Result<Vec<(String, Json)>> {
                 merge(&mut known, secure);
             }
             found.extend(
-                known.get("clouds").and_then(Json::as_object).into_iter().flatten().map(|(name, cloud)| (name.clone(), cloud.clone())),
+                known
+                    .get("clouds")
+                    .and_then(Json::as_object)
+                    .into_iter()
+                    .flatten()
+                    .map(|(name, cloud)| (name.clone(), cloud.clone())),
             );
             break;
         }
     }
     if around.get("OS_AUTH_URL").is_some() {
-        let names =
-            around.pairs().into_iter().filter_map(|(name, value)| Some((name.strip_prefix("OS_")?.to_lowercase(), Json::from(value))));
+        let names = around.pairs().into_iter().filter_map(|(name, value)| {
+            Some((name.strip_prefix("OS_")?.to_lowercase(), Json::from(value)))
+        });
         let auth: serde_json::Map<String, Json> = names.collect();
         let region = around.get("OS_REGION_NAME");
         found.push(("envvars".into(), serde_json::json!({"auth": auth, "region_name": region, "cacert": around.get("OS_CACERT")})));
@@ -105,9 +118,9 @@ fn clouds(options: &Options<'_>) -> Result<Vec<(String, Json)>> {
 /// replaced.
 fn merge(into: &mut Json, more: Json) {
     match (into, more) {
-        (Json::Object(into), Json::Object(more)) => {
-            more.into_iter().for_each(|(name, value)| merge(into.entry(name).or_insert(Json::Null), value))
-        }
+        (Json::Object(into), Json::Object(more)) => more
+            .into_iter()
+            .for_each(|(name, value)| merge(into.entry(name).or_insert(Json::Null), value)),
         (into, more) => *into = more,
     }
 }
@@ -116,41 +129,60 @@ fn merge(into: &mut Json, more: Json) {
 /// clouds, a failure is recorded in the result instead of returned, unless `fail_on_errors` is set.
 fn ask(options: &Options<'_>) -> Result<Value> {
     let wanted = options.texts("only_clouds")?;
-    let known: Vec<(String, Json)> = clouds(options)?.into_iter().filter(|(name, _)| wanted.is_empty() || wanted.contains(name)).collect();
+    let known: Vec<(String, Json)> = clouds(options)?
+        .into_iter()
+        .filter(|(name, _)| wanted.is_empty() || wanted.contains(name))
+        .collect();
     if known.is_empty() {
         let failure = Failure::new("no cloud of OpenStack is described here");
-        return Err(options.failed(failure.hint("describe it in `clouds.yaml`, and name it in `only_clouds`, if there is such a list")));
+        return Err(options.failed(failure.hint(
+            "describe it in `clouds.yaml`, and name it in `only_clouds`, if there is such a list",
+        )));
     }
     let mut query = String::new();
     if options.flag("all_projects", false)? {
         query += "&all_tenants=True";
     }
-    for (name, value) in options.value(&["server_filters"])?.unwrap_or_default().as_map().into_iter().flatten() {
+    for (name, value) in
+        options.value(&["server_filters"])?.unwrap_or_default().as_map().into_iter().flatten()
+    {
         query += &format!("&{}={}", encoded(&name.to_string()), encoded(&value.to_string()));
     }
     let path = format!("/servers/detail?{}", query.trim_start_matches('&'));
     let expands = options.flag("expand_hostvars", false)?;
-    let places: Vec<(&String, &Json, Option<String>)> =
-        known.iter().flat_map(|(name, cloud)| regions(cloud).map(move |region| (name, cloud, region))).collect();
+    let places: Vec<(&String, &Json, Option<String>)> = known
+        .iter()
+        .flat_map(|(name, cloud)| regions(cloud).map(move |region| (name, cloud, region)))
+        .collect();
     let strict = options.flag("fail_on_errors", false)?;
     let found = services::side_by_side(&places, |(name, cloud, region)| {
         match fetch_region(name, cloud, region.as_deref(), &path, expands, options) {
-            Err(failure) if !strict && places.len() > 1 => Ok(Value::map([("failure", Value::from(failure.to_string()))])),
+            Err(failure) if !strict && places.len() > 1 => {
+                Ok(Value::map([("failure", Value::from(failure.to_string()))]))
+            }
             found => found,
         }
     });
     Ok(Value::list(found.map_err(|failure| options.failed(*failure))?))
 }
 
-/// Returns the regions to query for a cloud: its `region_name`, else its `regions`, else a single `None`.
+/// Returns the regions to query for a cloud: its `region_name`, else its `regions`, else a single
+/// `None`.
 fn regions(cloud: &Json) -> impl Iterator<Item = Option<String>> {
-    let name = |one: &Json| one.as_str().or_else(|| one.get("name")?.as_str()).filter(|name| !name.is_empty()).map(str::to_owned);
-    let listed: Vec<Option<String>> = cloud.get("regions").and_then(Json::as_array).into_iter().flatten().map(name).collect();
+    let name = |one: &Json| {
+        one.as_str()
+            .or_else(|| one.get("name")?.as_str())
+            .filter(|name| !name.is_empty())
+            .map(str::to_owned)
+    };
+    let listed: Vec<Option<String>> =
+        cloud.get("regions").and_then(Json::as_array).into_iter().flatten().map(name).collect();
     let own = cloud.get("region_name").and_then(name);
     if listed.is_empty() || own.is_some() { vec![own].into_iter() } else { listed.into_iter() }
 }
 
-/// Logs in to one region of a cloud and fetches its servers from `path` and, with `expands`, its volumes.
+/// Logs in to one region of a cloud and fetches its servers from `path` and, with `expands`, its
+/// volumes.
 fn fetch_region(
     name: &str,
     cloud: &Json,
@@ -176,13 +208,24 @@ fn fetch_region(
     };
     let servers = nova.pages(path, "servers", |page| next("servers_links", page))?;
     let mut volumes = Vec::new();
-    if expands && let Ok(cinder) = session.service("OpenStack's block storage", &["block-storage", "volumev3", "block-store", "volume"]) {
+    if expands
+        && let Ok(cinder) = session.service(
+            "OpenStack's block storage",
+            &["block-storage", "volumev3", "block-store", "volume"],
+        )
+    {
         let path = "/volumes/detail";
-        volumes = cinder.pages(path, "volumes", |page| page_of(path, page.pointer("/volumes_links/0/href")))?;
+        volumes = cinder
+            .pages(path, "volumes", |page| page_of(path, page.pointer("/volumes_links/0/href")))?;
     }
     let list = |items: Vec<Json>| Value::from_json(&Json::Array(items));
     let region = region.map_or(Value::str(""), Value::str);
-    Ok(Value::map([("cloud", Value::str(name)), ("region", region), ("servers", list(servers)), ("volumes", list(volumes))]))
+    Ok(Value::map([
+        ("cloud", Value::str(name)),
+        ("region", region),
+        ("servers", list(servers)),
+        ("volumes", list(volumes)),
+    ]))
 }
 
 /// Builds a server's `openstack` variable.
@@ -199,19 +242,33 @@ fn openstack_variable(server: &Value, cloud: &Value, expands: bool) -> Map {
     }
     add(
         "image",
-        server.get("image").filter(|image| image.as_map().is_some()).map_or(Value::Null, |image| pick_fields(image, IMAGE).into()),
+        server
+            .get("image")
+            .filter(|image| image.as_map().is_some())
+            .map_or(Value::Null, |image| pick_fields(image, IMAGE).into()),
     );
-    let attached = server.get("os-extended-volumes:volumes_attached").and_then(Value::as_list).unwrap_or_default();
+    let attached = server
+        .get("os-extended-volumes:volumes_attached")
+        .and_then(Value::as_list)
+        .unwrap_or_default();
     let attached = Value::list(attached.iter().map(|one| pick_fields(one, ATTACHED).into()));
     let id = server.get("id").cloned().unwrap_or_default();
-    let volumes = cloud.get("volumes").and_then(Value::as_list).unwrap_or_default().iter().filter(|volume| {
-        volume.get("attachments").and_then(Value::as_list).into_iter().flatten().any(|one| one.get("server_id") == Some(&id))
-    });
+    let volumes =
+        cloud.get("volumes").and_then(Value::as_list).unwrap_or_default().iter().filter(|volume| {
+            volume
+                .get("attachments")
+                .and_then(Value::as_list)
+                .into_iter()
+                .flatten()
+                .any(|one| one.get("server_id") == Some(&id))
+        });
     let volume = |one: &Value| {
         let mut parts = pick_fields(one, VOLUME);
         parts.insert(
             Value::str("is_bootable"),
-            one.get("bootable").is_some_and(|flag| flag.to_string().eq_ignore_ascii_case("true")).into(),
+            one.get("bootable")
+                .is_some_and(|flag| flag.to_string().eq_ignore_ascii_case("true"))
+                .into(),
         );
         Value::from(parts)
     };
@@ -224,18 +281,36 @@ fn openstack_variable(server: &Value, cloud: &Value, expands: bool) -> Map {
 /// Returns a server's floating IP address, or else its fixed one. `private` reverses the
 /// preference, and `only_four` excludes IPv6.
 fn address(server: &Value, private: bool, only_four: bool) -> Option<Value> {
-    let all = server.get("addresses").and_then(Value::as_map).into_iter().flatten().filter_map(|(_, list)| list.as_list()).flatten();
-    let usable: Vec<&Value> = all.filter(|one| !only_four || one.get("version").and_then(Value::as_int) == Some(4)).collect();
-    let of = |kind: &str| usable.iter().find(|one| one.get("OS-EXT-IPS:type").is_some_and(|it| it.as_str() == Some(kind)));
-    let found = if private { of("fixed").or_else(|| of("floating")) } else { of("floating").or_else(|| of("fixed")) };
+    let all = server
+        .get("addresses")
+        .and_then(Value::as_map)
+        .into_iter()
+        .flatten()
+        .filter_map(|(_, list)| list.as_list())
+        .flatten();
+    let usable: Vec<&Value> = all
+        .filter(|one| !only_four || one.get("version").and_then(Value::as_int) == Some(4))
+        .collect();
+    let of = |kind: &str| {
+        usable
+            .iter()
+            .find(|one| one.get("OS-EXT-IPS:type").is_some_and(|it| it.as_str() == Some(kind)))
+    };
+    let found = if private {
+        of("fixed").or_else(|| of("floating"))
+    } else {
+        of("floating").or_else(|| of("fixed"))
+    };
     found.or_else(|| usable.first()).and_then(|one| one.get("addr")).cloned()
 }
 
 /// Returns a server's legacy groups: by cloud, region, zone, metadata, ID, flavour and image.
 fn groups(known: &Map) -> Vec<String> {
     let known = Value::from(known.clone());
-    let text = |way: &str| at(&known, way).map(|value| value.to_string()).filter(|text| !text.is_empty());
-    let (cloud, region, zone) = (text("cloud.name").unwrap_or_default(), text("cloud.region"), text("availability_zone"));
+    let text =
+        |way: &str| at(&known, way).map(|value| value.to_string()).filter(|text| !text.is_empty());
+    let (cloud, region, zone) =
+        (text("cloud.name").unwrap_or_default(), text("cloud.region"), text("availability_zone"));
     let mut all = vec![cloud.clone()];
     all.extend(region.iter().flat_map(|region| [region.clone(), format!("{cloud}_{region}")]));
     all.extend(text("metadata.group"));
@@ -254,7 +329,11 @@ fn groups(known: &Map) -> Vec<String> {
     all.push(format!("image-{}", text("image.name").unwrap_or_else(|| "None".into())));
     if let Some(zone) = zone {
         all.push(zone.clone());
-        all.extend(region.iter().flat_map(|region| [format!("{region}_{zone}"), format!("{cloud}_{region}_{zone}")]));
+        all.extend(
+            region.iter().flat_map(|region| {
+                [format!("{region}_{zone}"), format!("{cloud}_{region}_{zone}")]
+            }),
+        );
     }
     all
 }
@@ -264,17 +343,27 @@ fn groups(known: &Map) -> Vec<String> {
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     let (private, only_four) = (options.flag("private", false)?, options.flag("only_ipv4", false)?);
     let (use_names, all) = (options.flag("use_names", false)?, options.flag("show_all", false)?);
-    let (legacy, expands) = (options.flag("legacy_groups", true)?, options.flag("expand_hostvars", false)?);
+    let (legacy, expands) =
+        (options.flag("legacy_groups", true)?, options.flag("expand_hostvars", false)?);
     let by_number = match options.text(&["inventory_hostname"])?.as_deref() {
         None | Some("name") => false,
         Some("uuid") => true,
-        Some(other) => return Err(options.wrong("inventory_hostname", "is `name` or `uuid`", &Value::str(other))),
+        Some(other) => {
+            return Err(options.wrong(
+                "inventory_hostname",
+                "is `name` or `uuid`",
+                &Value::str(other),
+            ));
+        }
     };
     let mut findings = Findings::default();
     let mut servers = Vec::new();
     for cloud in answer.as_list().unwrap_or_default() {
         if let Some(failure) = cloud.get("failure") {
-            findings.warnings.push(Diagnostic::input(format!("a cloud is left out: {failure}")).at(options.file.place()));
+            findings.warnings.push(
+                Diagnostic::input(format!("a cloud is left out: {failure}"))
+                    .at(options.file.place()),
+            );
         }
         for server in cloud.get("servers").and_then(Value::as_list).unwrap_or_default() {
             let address = address(server, private, only_four);
@@ -291,11 +380,14 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
         let own = name(server);
         let id = server.get("id").map(ToString::to_string).unwrap_or_default();
         let address = if use_names { Some(Value::str(&own)) } else { address };
-        let mut vars: Map =
-            ["ansible_host", "ansible_ssh_host"].into_iter().filter_map(|name| Some((Value::str(name), address.clone()?))).collect();
+        let mut vars: Map = ["ansible_host", "ansible_ssh_host"]
+            .into_iter()
+            .filter_map(|name| Some((Value::str(name), address.clone()?)))
+            .collect();
         let groups = if legacy { groups(&known) } else { Vec::new() };
         vars.insert(Value::str("openstack"), known.into());
-        let called = if by_number || count.get(&own).is_some_and(|count| *count > 1) { id } else { own };
+        let called =
+            if by_number || count.get(&own).is_some_and(|count| *count > 1) { id } else { own };
         findings.hosts.push(Found { names: vec![called], vars, groups, ..Found::default() });
     }
     Ok(findings)

@@ -14,8 +14,15 @@ use protocol::value::{Map, Value};
 use services::Failure;
 use std::time::Duration;
 
-pub(in crate::inventory::plugins) const PLUGIN: Plugin =
-    Plugin { name: "community.docker.docker_containers", earlier: &[], endings: &["docker"], beyond: &[], group: None, ask, hosts };
+pub(in crate::inventory::plugins) const PLUGIN: Plugin = Plugin {
+    name: "community.docker.docker_containers",
+    earlier: &[],
+    endings: &["docker"],
+    beyond: &[],
+    group: None,
+    ask,
+    hosts,
+};
 
 /// The Docker connection options, from the file and the environment.
 struct Connection {
@@ -34,23 +41,42 @@ struct Connection {
 impl Connection {
     fn new(options: &Options<'_>) -> Result<Connection> {
         let text = |names: &[&str], variable: &str| {
-            Ok::<_, Box<Diagnostic>>(options.text(names)?.or_else(|| options.around.get(variable).map(str::to_owned)))
+            Ok::<_, Box<Diagnostic>>(
+                options.text(names)?.or_else(|| options.around.get(variable).map(str::to_owned)),
+            )
         };
         let flag = |name: &str, variable: &str| {
-            options.flag(name, options.around.get(variable).is_some_and(|value| !matches!(value, "0" | "false" | "no")))
+            options.flag(
+                name,
+                options
+                    .around
+                    .get(variable)
+                    .is_some_and(|value| !matches!(value, "0" | "false" | "no")),
+            )
         };
-        let beside = |file: &str| options.around.get("DOCKER_CERT_PATH").map(|folder| format!("{folder}/{file}"));
+        let beside = |file: &str| {
+            options.around.get("DOCKER_CERT_PATH").map(|folder| format!("{folder}/{file}"))
+        };
         let number = |text: Option<String>| text.and_then(|text| text.parse().ok());
         Ok(Connection {
-            address: text(&["docker_host", "docker_url"], "DOCKER_HOST")?.unwrap_or_else(|| "unix:///var/run/docker.sock".into()),
-            version: text(&["api_version", "docker_api_version"], "DOCKER_API_VERSION")?.unwrap_or_else(|| "auto".into()),
+            address: text(&["docker_host", "docker_url"], "DOCKER_HOST")?
+                .unwrap_or_else(|| "unix:///var/run/docker.sock".into()),
+            version: text(&["api_version", "docker_api_version"], "DOCKER_API_VERSION")?
+                .unwrap_or_else(|| "auto".into()),
             timeout: number(text(&["timeout"], "DOCKER_TIMEOUT")?).unwrap_or(60),
             tls: flag("tls", "DOCKER_TLS")?,
-            validate_certs: flag("validate_certs", "DOCKER_TLS_VERIFY")? || options.flag("tls_verify", false)?,
+            validate_certs: flag("validate_certs", "DOCKER_TLS_VERIFY")?
+                || options.flag("tls_verify", false)?,
             tls_hostname: text(&["tls_hostname"], "DOCKER_TLS_HOSTNAME")?,
-            ca_path: options.text(&["ca_path", "ca_cert", "tls_ca_cert", "cacert_path"])?.or_else(|| beside("ca.pem")),
-            client_cert: options.text(&["client_cert", "tls_client_cert", "cert_path"])?.or_else(|| beside("cert.pem")),
-            client_key: options.text(&["client_key", "tls_client_key", "key_path"])?.or_else(|| beside("key.pem")),
+            ca_path: options
+                .text(&["ca_path", "ca_cert", "tls_ca_cert", "cacert_path"])?
+                .or_else(|| beside("ca.pem")),
+            client_cert: options
+                .text(&["client_cert", "tls_client_cert", "cert_path"])?
+                .or_else(|| beside("cert.pem")),
+            client_key: options
+                .text(&["client_key", "tls_client_key", "key_path"])?
+                .or_else(|| beside("key.pem")),
             use_ssh_client: options.flag("use_ssh_client", false)?,
         })
     }
@@ -65,11 +91,13 @@ impl Connection {
             validate_certs: self.validate_certs,
             tls_hostname: self.tls_hostname.clone(),
             ca_path: path(&self.ca_path),
-            client_certificate: path(&self.client_cert).map(|certificate| (certificate, path(&self.client_key))),
+            client_certificate: path(&self.client_cert)
+                .map(|certificate| (certificate, path(&self.client_key))),
         }
     }
 
-    /// Returns these settings as the `ansible_docker_*` variables that the collection's connection plugin reads.
+    /// Returns these settings as the `ansible_docker_*` variables that the collection's connection
+    /// plugin reads.
     fn variables(&self) -> Map {
         let text = |text: &Option<String>| text.as_ref().map(Value::str);
         let all = [
@@ -84,7 +112,11 @@ impl Connection {
             ("client_cert", text(&self.client_cert)),
             ("client_key", text(&self.client_key)),
         ];
-        all.into_iter().filter_map(|(name, value)| Some((Value::from(format!("ansible_docker_{name}")), value?))).collect()
+        all.into_iter()
+            .filter_map(|(name, value)| {
+                Some((Value::from(format!("ansible_docker_{name}")), value?))
+            })
+            .collect()
     }
 }
 
@@ -98,14 +130,26 @@ fn ask(options: &Options<'_>) -> Result<Value> {
             Box::new(match error {
                 ModuleError::Failed(failure) => {
                     let told = Failure::new(failure.message.clone());
-                    if engine.address.starts_with("unix:") { told.hint("does it run, and may this user use its socket?") } else { told }
+                    if engine.address.starts_with("unix:") {
+                        told.hint("does it run, and may this user use its socket?")
+                    } else {
+                        told
+                    }
                 }
                 ModuleError::Unknown(what) => Failure::new(what),
             })
         })
     };
-    let all = question("/containers/json?all=1").map_err(|failure| options.failed(*failure))?.unwrap_or_default();
-    let ids: Vec<String> = all.as_list().unwrap_or_default().iter().filter_map(|one| one.get("Id")).map(ToString::to_string).collect();
+    let all = question("/containers/json?all=1")
+        .map_err(|failure| options.failed(*failure))?
+        .unwrap_or_default();
+    let ids: Vec<String> = all
+        .as_list()
+        .unwrap_or_default()
+        .iter()
+        .filter_map(|one| one.get("Id"))
+        .map(ToString::to_string)
+        .collect();
     // Skip containers that were removed after they were listed.
     let found = services::side_by_side(&ids, |id| question(&format!("/containers/{id}/json")));
     Ok(Value::list(found.map_err(|failure| options.failed(*failure))?.into_iter().flatten()))
@@ -122,22 +166,43 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
         let (id, full_name) = (text("Id"), text("Name"));
         let name = full_name.trim_start_matches('/').to_owned();
         let short: String = id.chars().take(13).collect();
-        let mut vars =
-            Map::from_iter([(Value::str("docker_name"), Value::str(&name)), (Value::str("docker_short_id"), Value::str(&short))]);
+        let mut vars = Map::from_iter([
+            (Value::str("docker_name"), Value::str(&name)),
+            (Value::str("docker_short_id"), Value::str(&short)),
+        ]);
         let mut groups = Vec::new();
         let config = container.get("Config");
         let label = |name: &str| config?.get("Labels")?.get(name).map(ToString::to_string);
-        let running = container.get("State").and_then(|state| state.get("Running")).is_some_and(Value::truthy);
+        let running = container
+            .get("State")
+            .and_then(|state| state.get("Running"))
+            .is_some_and(Value::truthy);
         if legacy {
-            let image = config.and_then(|config| config.get("Image")).map(ToString::to_string).unwrap_or_default();
+            let image = config
+                .and_then(|config| config.get("Image"))
+                .map(ToString::to_string)
+                .unwrap_or_default();
             let state = if running { "running" } else { "stopped" };
-            groups.extend([id, name.clone(), short, format!("image_{image}"), connection.address.clone(), state.into()]);
+            groups.extend([
+                id,
+                name.clone(),
+                short,
+                format!("image_{image}"),
+                connection.address.clone(),
+                state.into(),
+            ]);
         }
         // For example, `HostConfig` becomes `docker_hostconfig`.
         let about = container.as_map().into_iter().flatten();
-        let mut facts: Map =
-            about.map(|(key, value)| (Value::from(format!("docker_{}", key.to_string().to_lowercase())), value.clone())).collect();
-        for (variable, label) in [("stack", label("com.docker.stack.namespace")), ("service", label("com.docker.swarm.service.name"))] {
+        let mut facts: Map = about
+            .map(|(key, value)| {
+                (Value::from(format!("docker_{}", key.to_string().to_lowercase())), value.clone())
+            })
+            .collect();
+        for (variable, label) in [
+            ("stack", label("com.docker.stack.namespace")),
+            ("service", label("com.docker.swarm.service.name")),
+        ] {
             if let Some(label) = label {
                 groups.extend(legacy.then(|| format!("{variable}_{label}")));
                 facts.insert(Value::from(format!("docker_{variable}")), Value::from(label));
@@ -147,8 +212,14 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
         if verbose {
             vars.extend(facts.clone());
         }
-        let names = [("inventory_hostname", Value::str(&name))].map(|(key, value)| (Value::str(key), value));
-        let known: Map = vars.iter().chain(&facts).map(|(key, value)| (key.clone(), value.clone())).chain(names).collect();
+        let names = [("inventory_hostname", Value::str(&name))]
+            .map(|(key, value)| (Value::str(key), value));
+        let known: Map = vars
+            .iter()
+            .chain(&facts)
+            .map(|(key, value)| (key.clone(), value.clone()))
+            .chain(names)
+            .collect();
         if is_wanted(&known, options)? {
             found.push(Found { names: vec![name], vars, facts, groups });
         }
@@ -157,10 +228,16 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
 }
 
 /// Returns the connection variables of a container for the configured `connection_type`.
-fn connection_variables(name: &str, container: &Value, connection: &Connection, options: &Options<'_>) -> Result<Map> {
+fn connection_variables(
+    name: &str,
+    container: &Value,
+    connection: &Connection,
+    options: &Options<'_>,
+) -> Result<Map> {
     let kind = options.text(&["connection_type"])?.unwrap_or_else(|| "docker-api".into());
     let by = |plugin: &str| {
-        [("ansible_host", Value::str(name)), ("ansible_connection", Value::str(plugin))].map(|(key, value)| (Value::str(key), value))
+        [("ansible_host", Value::str(name)), ("ansible_connection", Value::str(plugin))]
+            .map(|(key, value)| (Value::str(key), value))
     };
     match kind.as_str() {
         "docker-cli" => Ok(Map::from_iter(by("community.docker.docker"))),
@@ -174,18 +251,28 @@ fn connection_variables(name: &str, container: &Value, connection: &Connection, 
         "ssh" => {
             let port = options.text(&["private_ssh_port"])?.unwrap_or_else(|| "22".into());
             let ports = container.get("NetworkSettings").and_then(|settings| settings.get("Ports"));
-            let open = ports.and_then(|ports| ports.get(&format!("{port}/tcp"))).and_then(Value::as_list).and_then(<[Value]>::first);
+            let open = ports
+                .and_then(|ports| ports.get(&format!("{port}/tcp")))
+                .and_then(Value::as_list)
+                .and_then(<[Value]>::first);
             let part = |key: &str| open.and_then(|open| open.get(key)).cloned();
             let address = match part("HostIp") {
-                Some(address) if address.as_str() == Some("0.0.0.0") => {
-                    Value::from(options.text(&["default_ip"])?.unwrap_or_else(|| "127.0.0.1".into()))
-                }
+                Some(address) if address.as_str() == Some("0.0.0.0") => Value::from(
+                    options.text(&["default_ip"])?.unwrap_or_else(|| "127.0.0.1".into()),
+                ),
                 address => address.unwrap_or_else(|| Value::str("")),
             };
             let port = part("HostPort").unwrap_or(Value::Int(0));
-            Ok(Map::from_iter([(Value::str("ansible_ssh_host"), address), (Value::str("ansible_ssh_port"), port)]))
+            Ok(Map::from_iter([
+                (Value::str("ansible_ssh_host"), address),
+                (Value::str("ansible_ssh_port"), port),
+            ]))
         }
-        _ => Err(options.wrong("connection_type", "is `ssh`, `docker-cli` or `docker-api`", &Value::from(kind))),
+        _ => Err(options.wrong(
+            "connection_type",
+            "is `ssh`, `docker-cli` or `docker-api`",
+            &Value::from(kind),
+        )),
     }
 }
 

@@ -13,8 +13,15 @@ use services::Failure;
 use std::collections::HashMap;
 use std::process::Command;
 
-pub(in crate::inventory::plugins) const PLUGIN: Plugin =
-    Plugin { name: "community.libvirt.libvirt", earlier: &[], endings: &[], beyond: &[], group: None, ask, hosts };
+pub(in crate::inventory::plugins) const PLUGIN: Plugin = Plugin {
+    name: "community.libvirt.libvirt",
+    earlier: &[],
+    endings: &[],
+    beyond: &[],
+    group: None,
+    ask,
+    hosts,
+};
 
 /// Domain states, indexed by number:
 /// <https://libvirt.org/html/libvirt-libvirt-domain.html#virDomainState>.
@@ -34,10 +41,20 @@ const STATES: [(&str, &str); 8] = [
 fn ask(options: &Options<'_>) -> Result<Value> {
     let uri = options.needed("libvirt", &["uri"], &["LIBVIRT_DEFAULT_URI"])?;
     let said = |words: &[&str]| -> services::Result<String> {
-        let failed = |why: String| Box::new(Failure::new(format!("libvirt at {uri} does not answer `{}`", words.join(" "))).note(why));
-        let output = Command::new("virsh").args(["-q", "-c", &uri]).args(words).env("LC_ALL", "C").output();
+        let failed = |why: String| {
+            Box::new(
+                Failure::new(format!("libvirt at {uri} does not answer `{}`", words.join(" ")))
+                    .note(why),
+            )
+        };
         let output =
-            output.map_err(|e| Box::new(failed(e.to_string()).hint("install the package `libvirt-clients` or `libvirt-client`")))?;
+            Command::new("virsh").args(["-q", "-c", &uri]).args(words).env("LC_ALL", "C").output();
+        let output = output.map_err(|e| {
+            Box::new(
+                failed(e.to_string())
+                    .hint("install the package `libvirt-clients` or `libvirt-client`"),
+            )
+        })?;
         match output.status.success() {
             true => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
             false => Err(failed(String::from_utf8_lossy(&output.stderr).trim().to_owned())),
@@ -48,8 +65,17 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     let found = services::side_by_side(&ids, |id| {
         let (info, xml) = (said(&["dominfo", id])?, said(&["dumpxml", id])?);
         // A stopped domain has no addresses, and not every domain type provides guest info.
-        let (cards, system) = (said(&["domifaddr", "--full", id]).unwrap_or_default(), said(&["guestinfo", id]).unwrap_or_default());
-        let parts = [("id", (*id).to_owned()), ("info", info), ("xml", xml), ("cards", cards), ("system", system)];
+        let (cards, system) = (
+            said(&["domifaddr", "--full", id]).unwrap_or_default(),
+            said(&["guestinfo", id]).unwrap_or_default(),
+        );
+        let parts = [
+            ("id", (*id).to_owned()),
+            ("info", info),
+            ("xml", xml),
+            ("cards", cards),
+            ("system", system),
+        ];
         Ok(Value::map(parts.map(|(name, text)| (name, Value::from(text)))))
     });
     found.map(Value::list).map_err(|failure| options.failed(*failure))
@@ -60,11 +86,17 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     let by_number = match options.text(&["inventory_hostname"])?.as_deref() {
         None | Some("name") => false,
         Some("uuid") => true,
-        Some(other) => return Err(options.wrong("inventory_hostname", "is `name` or `uuid`", &Value::str(other))),
+        Some(other) => {
+            return Err(options.wrong(
+                "inventory_hostname",
+                "is `name` or `uuid`",
+                &Value::str(other),
+            ));
+        }
     };
     let filter = options.text(&["filter"])?.unwrap_or_default();
-    let wanted =
-        Pattern::new(&filter, Flags::default()).map_err(|_| options.wrong("filter", "is a regular expression", &Value::str(&filter)))?;
+    let wanted = Pattern::new(&filter, Flags::default())
+        .map_err(|_| options.wrong("filter", "is a regular expression", &Value::str(&filter)))?;
     let grouped = options.flag("alternate_id_groups", true)?;
     let machines = answer.as_list().unwrap_or_default();
     let text = |of: &Value, name: &str| of.get(name).map(ToString::to_string).unwrap_or_default();
@@ -78,7 +110,12 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
         let (called, other) = if is_number { (id, own) } else { (own, id) };
         if wanted.found(&called) {
             let groups = if grouped { vec![other] } else { Vec::new() };
-            found.push(Found { names: vec![called], vars: variables(machine), groups, ..Found::default() });
+            found.push(Found {
+                names: vec![called],
+                vars: variables(machine),
+                groups,
+                ..Found::default()
+            });
         }
     }
     Ok(Findings { hosts: found, ..Findings::default() })
@@ -86,7 +123,11 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
 
 /// Returns the value of a `Name: value` line.
 fn field(lines: &str, name: &str) -> Option<String> {
-    lines.lines().filter_map(|line| line.split_once(':')).find(|(key, _)| key.trim() == name).map(|(_, value)| value.trim().to_owned())
+    lines
+        .lines()
+        .filter_map(|line| line.split_once(':'))
+        .find(|(key, _)| key.trim() == name)
+        .map(|(_, value)| value.trim().to_owned())
 }
 
 fn variables(machine: &Value) -> Map {
@@ -94,12 +135,17 @@ fn variables(machine: &Value) -> Map {
     let info = text("info");
     let number = |name: &str| -> Value {
         let value = field(&info, name).unwrap_or_default();
-        value.split(' ').next().and_then(|number| number.parse::<i64>().ok()).map_or(Value::Null, Value::Int)
+        value
+            .split(' ')
+            .next()
+            .and_then(|number| number.parse::<i64>().ok())
+            .map_or(Value::Null, Value::Int)
     };
     let state = field(&info, "State").unwrap_or_default();
     let place = STATES.iter().position(|(said, _)| *said == state).unwrap_or_default();
     // The value looks like `12.3s`.
-    let time = field(&info, "CPU time").and_then(|time| time.trim_end_matches('s').parse::<f64>().ok());
+    let time =
+        field(&info, "CPU time").and_then(|time| time.trim_end_matches('s').parse::<f64>().ok());
     let info = Value::map([
         ("state", Value::str(STATES[place].1)),
         ("state_number", Value::from(place)),
@@ -111,7 +157,10 @@ fn variables(machine: &Value) -> Map {
     let system = text("system");
     let system = system.lines().filter_map(|line| line.split_once(':')).map(|(name, value)| {
         let value = value.trim();
-        (name.trim().to_owned(), value.parse::<i64>().map_or_else(|_| Value::str(value), Value::Int))
+        (
+            name.trim().to_owned(),
+            value.parse::<i64>().map_or_else(|_| Value::str(value), Value::Int),
+        )
     });
     Map::from_iter([
         (Value::str("xml_desc"), Value::from(text("xml"))),
@@ -121,17 +170,23 @@ fn variables(machine: &Value) -> Map {
     ])
 }
 
-/// Parses lines of `virsh domifaddr`, such as `vnet0 52:54:00:… ipv4 192.168.122.3/24`, into the MAC and IP addresses of each interface.
+/// Parses lines of `virsh domifaddr`, such as `vnet0 52:54:00:… ipv4 192.168.122.3/24`, into the
+/// MAC and IP addresses of each interface.
 fn addresses(lines: &str) -> Value {
     let mut cards: indexmap::IndexMap<String, (String, Vec<Value>)> = indexmap::IndexMap::new();
     for line in lines.lines() {
         let words: Vec<&str> = line.split_whitespace().collect();
         let [card, hardware, kind, address] = words[..] else { continue };
         let Some((address, prefix)) = address.split_once('/') else { continue };
-        let known = cards.entry(card.to_owned()).or_insert_with(|| (hardware.to_owned(), Vec::new()));
+        let known =
+            cards.entry(card.to_owned()).or_insert_with(|| (hardware.to_owned(), Vec::new()));
         let prefix = prefix.parse::<i64>().map_or(Value::Null, Value::Int);
         let kind = Value::Int(i64::from(kind == "ipv6"));
-        known.1.push(Value::map([("addr", Value::str(address)), ("prefix", prefix), ("type", kind)]));
+        known.1.push(Value::map([
+            ("addr", Value::str(address)),
+            ("prefix", prefix),
+            ("type", kind),
+        ]));
     }
     let card = |(name, (hardware, addresses)): (String, (String, Vec<Value>))| {
         (name, Value::map([("hwaddr", Value::from(hardware)), ("addrs", Value::list(addresses))]))

@@ -163,8 +163,11 @@ fn to_snake_case(name: &str) -> String {
     for (at, letter) in letters.iter().enumerate() {
         let before = at.checked_sub(1).and_then(|before| letters.get(before));
         let is_word = letters.get(at + 1).is_some_and(char::is_ascii_lowercase);
-        let follows = before.is_some_and(|before| before.is_ascii_lowercase() || before.is_ascii_digit());
-        if letter.is_ascii_uppercase() && (follows || is_word && before.is_some_and(|before| *before != '_')) {
+        let follows =
+            before.is_some_and(|before| before.is_ascii_lowercase() || before.is_ascii_digit());
+        if letter.is_ascii_uppercase()
+            && (follows || is_word && before.is_some_and(|before| *before != '_'))
+        {
             out.push('_');
         }
         out.extend(letter.to_lowercase());
@@ -175,13 +178,16 @@ fn to_snake_case(name: &str) -> String {
 /// Converts all dictionary keys in a value to snake case, recursively.
 fn all_snake(value: &Value) -> Value {
     match value {
-        Value::Map(pairs) => Value::map(pairs.iter().map(|(name, value)| (to_snake_case(&name.to_string()), all_snake(value)))),
+        Value::Map(pairs) => Value::map(
+            pairs.iter().map(|(name, value)| (to_snake_case(&name.to_string()), all_snake(value))),
+        ),
         Value::List(items) => Value::list(items.iter().map(all_snake)),
         value => value.clone(),
     }
 }
 
-/// Flattens nested dictionaries into `into`, with keys that start with `before` and are joined by `between`.
+/// Flattens nested dictionaries into `into`, with keys that start with `before` and are joined by
+/// `between`.
 fn flatten_into(of: &Map, before: &str, between: &str, into: &mut Map) {
     for (name, value) in of {
         let name = format!("{before}{name}");
@@ -209,9 +215,13 @@ fn facts(of: &Value, wanted: &Wanted) -> Map {
                 continue;
             }
             // Ansible's plugin wraps managed object references in quotes.
-            Value::Str(text) if text.starts_with("vim.") && text.contains(':') => Value::from(format!("'{text}'")),
+            Value::Str(text) if text.starts_with("vim.") && text.contains(':') => {
+                Value::from(format!("'{text}'"))
+            }
             Value::List(items) => Value::list(items.iter().map(|item| match item {
-                Value::Str(text) if text.starts_with("vim.") && text.contains(':') => Value::from(format!("'{text}'")),
+                Value::Str(text) if text.starts_with("vim.") && text.contains(':') => {
+                    Value::from(format!("'{text}'"))
+                }
                 item => item.clone(),
             })),
             value => value.clone(),
@@ -226,7 +236,8 @@ fn facts(of: &Value, wanted: &Wanted) -> Map {
 /// Returns the address of the selected management interface.
 fn management_address(cards: &Value) -> Value {
     let cards = cards.as_list().unwrap_or_default();
-    let management = cards.iter().find(|one| one.get("nicType").and_then(Value::as_str) == Some("management"));
+    let management =
+        cards.iter().find(|one| one.get("nicType").and_then(Value::as_str) == Some("management"));
     let chosen = management.and_then(|one| one.get("selectedVnic")?.as_list()?.first().cloned());
     let all = management.and_then(|one| one.get("candidateVnic")?.as_list()).unwrap_or_default();
     let card = all.iter().find(|one| one.get("key").cloned() == chosen);
@@ -236,17 +247,33 @@ fn management_address(cards: &Value) -> Value {
 /// Returns the tag variables in the format of the selected plugin.
 fn tags(of: &Value, wanted: &Wanted) -> Vec<(&'static str, Value)> {
     let Some(tags) = of.get("tags").and_then(Value::as_list) else { return Vec::new() };
-    let part = |tag: &Value, at: usize| tag.as_list().and_then(|parts| parts.get(at)).cloned().unwrap_or_default();
+    let part = |tag: &Value, at: usize| {
+        tag.as_list().and_then(|parts| parts.get(at)).cloned().unwrap_or_default()
+    };
     let mut categories: indexmap::IndexMap<String, Vec<Value>> = indexmap::IndexMap::new();
     for tag in tags {
-        let named = if wanted.is_earlier { part(tag, 1) } else { Value::map([(part(tag, 0).to_string(), part(tag, 1))]) };
+        let named = if wanted.is_earlier {
+            part(tag, 1)
+        } else {
+            Value::map([(part(tag, 0).to_string(), part(tag, 1))])
+        };
         categories.entry(part(tag, 2).to_string()).or_default().push(named);
     }
-    let categories = Value::map(categories.into_iter().map(|(name, tags)| (name, Value::list(tags))));
+    let categories =
+        Value::map(categories.into_iter().map(|(name, tags)| (name, Value::list(tags))));
     match wanted.is_earlier {
-        true => vec![("tags", Value::list(tags.iter().map(|tag| part(tag, 1)))), ("tag_category", categories)],
+        true => vec![
+            ("tags", Value::list(tags.iter().map(|tag| part(tag, 1)))),
+            ("tag_category", categories),
+        ],
         false => {
-            vec![("tags", Value::map(tags.iter().map(|tag| (part(tag, 0).to_string(), part(tag, 1))))), ("tags_by_category", categories)]
+            vec![
+                (
+                    "tags",
+                    Value::map(tags.iter().map(|tag| (part(tag, 0).to_string(), part(tag, 1)))),
+                ),
+                ("tags_by_category", categories),
+            ]
         }
     }
 }
@@ -254,8 +281,14 @@ fn tags(of: &Value, wanted: &Wanted) -> Vec<(&'static str, Value)> {
 /// Returns a host's variables, flattened and renamed according to the options.
 fn variables(facts: &Map, options: &Options<'_>, wanted: &Wanted) -> Result<Map> {
     let (nested, sanitized) = match wanted.is_earlier {
-        true => (options.flag("with_nested_properties", true)?, options.flag("with_sanitized_property_name", false)?),
-        false => (!options.flag("flatten_nested_properties", false)?, options.flag("sanitize_property_names", false)?),
+        true => (
+            options.flag("with_nested_properties", true)?,
+            options.flag("with_sanitized_property_name", false)?,
+        ),
+        false => (
+            !options.flag("flatten_nested_properties", false)?,
+            options.flag("sanitize_property_names", false)?,
+        ),
     };
     let facts = match all_snake(&facts.clone().into()) {
         Value::Map(facts) if sanitized => (*facts).clone(),
@@ -264,7 +297,12 @@ fn variables(facts: &Map, options: &Options<'_>, wanted: &Wanted) -> Result<Map>
     let mut variables = if nested { facts.clone() } else { Map::default() };
     // The older plugin provides both the nested and the flattened form.
     if !nested || wanted.is_earlier && options.flag("enable_backward_compatibility", true)? {
-        flatten_into(&facts, "", if wanted.is_earlier && sanitized { "_" } else { "." }, &mut variables);
+        flatten_into(
+            &facts,
+            "",
+            if wanted.is_earlier && sanitized { "_" } else { "." },
+            &mut variables,
+        );
     }
     if !wanted.is_earlier && options.flag("rename_reserved_variables", false)? {
         for name in ["name", "tags"] {
@@ -281,7 +319,13 @@ fn variables(facts: &Map, options: &Options<'_>, wanted: &Wanted) -> Result<Map>
 fn host_name(facts: &Map, options: &Options<'_>, wanted: &Wanted) -> Result<Option<String>> {
     let own = options.conditions("hostnames");
     let usual: Vec<Node> = match own {
-        [] => wanted.names.iter().map(|name| Node::new(options.file.place().clone(), language::yaml::Data::Str((*name).into()))).collect(),
+        [] => wanted
+            .names
+            .iter()
+            .map(|name| {
+                Node::new(options.file.place().clone(), language::yaml::Data::Str((*name).into()))
+            })
+            .collect(),
         _ => Vec::new(),
     };
     let scope: std::sync::Arc<dyn language::template::Scope> =
@@ -304,28 +348,41 @@ fn hosts(answer: &Value, options: &Options<'_>, wanted: &Wanted) -> Result<Findi
     let (strict, mut names) = (options.flag("strict", false)?, HashSet::new());
     let is_grouped = options.file.get("keyed_groups").is_some();
     let by_paths = !wanted.is_earlier && options.flag("group_by_paths", false)?;
-    let prefix = options.text(&["group_by_paths_prefix"])?.map(|prefix| format!("{prefix}_")).unwrap_or_default();
+    let prefix = options
+        .text(&["group_by_paths_prefix"])?
+        .map(|prefix| format!("{prefix}_"))
+        .unwrap_or_default();
     let mut children: indexmap::IndexMap<String, Vec<String>> = indexmap::IndexMap::new();
     for one in answer.as_list().unwrap_or_default() {
         let mut facts = facts(one, wanted);
         facts.extend(tags(one, wanted).into_iter().map(|(name, value)| (Value::str(name), value)));
         for name in ["moid", "path", "cluster", "esxi_host"] {
-            facts.extend(one.get(name).filter(|_| !wanted.is_earlier).map(|value| (Value::str(name), value.clone())));
+            facts.extend(
+                one.get(name)
+                    .filter(|_| !wanted.is_earlier)
+                    .map(|value| (Value::str(name), value.clone())),
+            );
         }
         if is_excluded(&facts, options, wanted)? {
             continue;
         }
         let Some(name) = host_name(&facts, options, wanted)? else { continue };
         if !names.insert(name.clone()) {
-            let error = Diagnostic::input(format!("several objects of vSphere are called `{name}`: only the first one is a host"));
-            let error = error.at(options.file.place()).hint("`hostnames` can tell them apart: `name ~ '-' ~ config.instanceUuid`");
+            let error = Diagnostic::input(format!(
+                "several objects of vSphere are called `{name}`: only the first one is a host"
+            ));
+            let error = error
+                .at(options.file.place())
+                .hint("`hostnames` can tell them apart: `name ~ '-' ~ config.instanceUuid`");
             if strict {
                 return Err(Box::new(error));
             }
             findings.warnings.push(error);
             continue;
         }
-        let fact = |path: &str| path.split('.').try_fold(Value::from(facts.clone()), |at, name| at.get(name).cloned());
+        let fact = |path: &str| {
+            path.split('.').try_fold(Value::from(facts.clone()), |at, name| at.get(name).cloned())
+        };
         let mut groups: Vec<String> = match is_grouped {
             true => Vec::new(),
             false => wanted
@@ -339,7 +396,9 @@ fn hosts(answer: &Value, options: &Options<'_>, wanted: &Wanted) -> Result<Findi
         if by_paths {
             let path = fact("path").map(|path| path.to_string()).unwrap_or_default();
             let steps: Vec<&str> = path.split('/').filter(|step| !step.is_empty()).collect();
-            let all: Vec<String> = (1..=steps.len()).map(|count| safe(&format!("{prefix}{}", steps[..count].join("_")), false)).collect();
+            let all: Vec<String> = (1..=steps.len())
+                .map(|count| safe(&format!("{prefix}{}", steps[..count].join("_")), false))
+                .collect();
             for pair in all.windows(2) {
                 let below = children.entry(pair[0].clone()).or_default();
                 if !below.contains(&pair[1]) {
@@ -355,7 +414,10 @@ fn hosts(answer: &Value, options: &Options<'_>, wanted: &Wanted) -> Result<Findi
         }
         findings.hosts.push(Found { names: vec![name], vars, facts, groups });
     }
-    findings.groups = children.into_iter().map(|(name, children)| FoundGroup { name, children, vars: Map::default() }).collect();
+    findings.groups = children
+        .into_iter()
+        .map(|(name, children)| FoundGroup { name, children, vars: Map::default() })
+        .collect();
     Ok(findings)
 }
 
@@ -365,7 +427,9 @@ fn is_excluded(facts: &Map, options: &Options<'_>, wanted: &Wanted) -> Result<bo
     if wanted.is_earlier {
         return Ok(!options.holds_all("filters", facts)?);
     }
-    for condition in options.conditions("filter_expressions").iter().chain(options.conditions("filters")) {
+    for condition in
+        options.conditions("filter_expressions").iter().chain(options.conditions("filters"))
+    {
         match options.holds(condition, facts) {
             Ok(true) => return Ok(true),
             Err(error) if options.flag("strict", false)? => return Err(error),

@@ -34,7 +34,8 @@ impl Grouping {
         if self.raw { value.to_owned() } else { format!("{kind}_{value}") }
     }
 
-    /// Returns the first entry of `group_by` that is one of these spellings of a kind of place, such as `sites` and `site`.
+    /// Returns the first entry of `group_by` that is one of these spellings of a kind of place,
+    /// such as `sites` and `site`.
     fn place(&self, names: &[&str]) -> Option<&str> {
         self.by.iter().map(String::as_str).find(|name| names.contains(name))
     }
@@ -44,16 +45,28 @@ impl Grouping {
     pub(super) fn around(&self, answer: &Value) -> Vec<FoundGroup> {
         let list = |name: &str| answer.get(name).and_then(Value::as_list).unwrap_or_default();
         let mut groups: Vec<FoundGroup> = Vec::new();
-        let mut add = |name: String, child: Option<String>| match groups.iter_mut().find(|group| group.name == name) {
+        let mut add = |name: String, child: Option<String>| match groups
+            .iter_mut()
+            .find(|group| group.name == name)
+        {
             Some(group) => group.children.extend(child),
-            None => groups.push(FoundGroup { name, children: child.into_iter().collect(), vars: Map::default() }),
+            None => groups.push(FoundGroup {
+                name,
+                children: child.into_iter().collect(),
+                vars: Map::default(),
+            }),
         };
         let slug_of = |all: &str, id: Option<String>| {
-            list(all).iter().find(|one| id.is_some() && text(one, "id") == id).and_then(|one| text(one, "slug"))
+            list(all)
+                .iter()
+                .find(|one| id.is_some() && text(one, "id") == id)
+                .and_then(|one| text(one, "slug"))
         };
-        for (kind, all) in
-            [(self.place(PLACES[0]), "regions"), (self.place(PLACES[1]), "site_groups"), (self.place(PLACES[3]), "locations")]
-        {
+        for (kind, all) in [
+            (self.place(PLACES[0]), "regions"),
+            (self.place(PLACES[1]), "site_groups"),
+            (self.place(PLACES[3]), "locations"),
+        ] {
             let Some(kind) = kind else { continue };
             for one in list(all) {
                 let own = self.named(kind, &text(one, "slug").unwrap_or_default());
@@ -71,9 +84,10 @@ impl Grouping {
             for one in list("sites") {
                 let own = self.named(site, &text(one, "slug").unwrap_or_default());
                 add(own.clone(), None);
-                for (kind, all, way) in
-                    [(self.place(PLACES[0]), "regions", "region.id"), (self.place(PLACES[1]), "site_groups", "group.id")]
-                {
+                for (kind, all, way) in [
+                    (self.place(PLACES[0]), "regions", "region.id"),
+                    (self.place(PLACES[1]), "site_groups", "group.id"),
+                ] {
                     if let (Some(kind), Some(slug)) = (kind, slug_of(all, text(one, way))) {
                         add(self.named(kind, &slug), Some(own.clone()));
                     }
@@ -92,9 +106,13 @@ impl Grouping {
             let found = match by.as_str() {
                 "location" => location.clone().into_iter().collect(),
                 // The machine is already a member through the group of a nested place.
-                "sites" | "site" if location.is_some() && self.place(PLACES[3]).is_some() => Vec::new(),
+                "sites" | "site" if location.is_some() && self.place(PLACES[3]).is_some() => {
+                    Vec::new()
+                }
                 "sites" | "site" => site.clone(),
-                "region" | "site_group" if self.place(PLACES[2]).is_some() && !site.is_empty() => Vec::new(),
+                "region" | "site_group" if self.place(PLACES[2]).is_some() && !site.is_empty() => {
+                    Vec::new()
+                }
                 "region" => texts(known, &["regions"]).into_iter().take(1).collect(),
                 "site_group" => texts(known, &["site_groups"]).into_iter().take(1).collect(),
                 "is_virtual" => {
@@ -104,7 +122,11 @@ impl Grouping {
                 }
                 "services" => {
                     let all = known.get("services").and_then(Value::as_list).unwrap_or_default();
-                    groups.extend(all.iter().filter_map(|one| text(one, "name")).map(|name| self.named("service", &name)));
+                    groups.extend(
+                        all.iter()
+                            .filter_map(|one| text(one, "name"))
+                            .map(|name| self.named("service", &name)),
+                    );
                     continue;
                 }
                 "status" => text(machine, "status.value").into_iter().collect(),
@@ -112,7 +134,9 @@ impl Grouping {
                 "role" | "device_roles" => texts(known, &["device_roles", "role"]),
                 name => texts(known, &[name, &format!("{name}s"), name.trim_end_matches('s')]),
             };
-            groups.extend(found.iter().filter(|value| !value.is_empty()).map(|value| self.named(by, value)));
+            groups.extend(
+                found.iter().filter(|value| !value.is_empty()).map(|value| self.named(by, value)),
+            );
         }
         groups
     }

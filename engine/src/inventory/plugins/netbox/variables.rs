@@ -38,7 +38,9 @@ const SLUGS: [(&str, &str, &str); 6] = [
 pub(super) fn chain(all: &[Value], first: Option<String>) -> Vec<String> {
     let mut found = Vec::new();
     let mut at = first;
-    while let Some(one) = at.and_then(|id| all.iter().find(|one| text(one, "id").as_deref() == Some(&id))) {
+    while let Some(one) =
+        at.and_then(|id| all.iter().find(|one| text(one, "id").as_deref() == Some(&id)))
+    {
         // Stop at a repeated slug, in case of a cycle.
         let Some(slug) = text(one, "slug").filter(|slug| !found.contains(slug)) else { break };
         found.push(slug);
@@ -52,8 +54,13 @@ impl<'a> Telling<'a> {
         let mut renamed = Vec::new();
         for entry in options.list("rename_variables")? {
             let part = |name: &str| entry.get(name).map(ToString::to_string).unwrap_or_default();
-            let pattern = Pattern::new(&part("pattern"), Flags::default())
-                .map_err(|_| options.wrong("rename_variables", "has a pattern that is no regular expression", &entry))?;
+            let pattern = Pattern::new(&part("pattern"), Flags::default()).map_err(|_| {
+                options.wrong(
+                    "rename_variables",
+                    "has a pattern that is no regular expression",
+                    &entry,
+                )
+            })?;
             renamed.push((pattern, part("repl")));
         }
         Ok(Telling {
@@ -97,7 +104,10 @@ impl<'a> Telling<'a> {
         for (many, alone, way) in SLUGS {
             // Before NetBox 3.6, the field was called `device_role`.
             let older = || text(machine, "device_role.slug").filter(|_| alone == "role");
-            if let Some(value) = text(machine, way).or_else(older).filter(|_| alone != "rack" || self.list("racks").is_some()) {
+            if let Some(value) = text(machine, way)
+                .or_else(older)
+                .filter(|_| alone != "rack" || self.list("racks").is_some())
+            {
                 add(if self.plurals { many } else { alone }, self.one(value.into()));
             }
         }
@@ -106,33 +116,54 @@ impl<'a> Telling<'a> {
         self.places(machine, &mut add);
         let id = text(machine, "id").unwrap_or_default();
         let owner = |one: &Value| {
-            let (kind, way) =
-                if is_virtual { ("virtualization.virtualmachine", "virtual_machine.id") } else { ("dcim.device", "device.id") };
+            let (kind, way) = if is_virtual {
+                ("virtualization.virtualmachine", "virtual_machine.id")
+            } else {
+                ("dcim.device", "device.id")
+            };
             text(one, way).as_deref() == Some(&id)
-                || text(one, "parent_object_type").as_deref() == Some(kind) && text(one, "parent_object_id").as_deref() == Some(&id)
+                || text(one, "parent_object_type").as_deref() == Some(kind)
+                    && text(one, "parent_object_id").as_deref() == Some(&id)
         };
         if let Some(services) = self.list("services") {
             add("services", Value::list(services.iter().filter(|one| owner(one)).cloned()));
         }
-        if let Some(cards) = self.list(if is_virtual { "virtual_interfaces" } else { "interfaces" }) {
-            add("interfaces", Value::list(cards.iter().filter(|one| owner(one)).map(|card| self.card(card, is_virtual))));
+        if let Some(cards) = self.list(if is_virtual { "virtual_interfaces" } else { "interfaces" })
+        {
+            add(
+                "interfaces",
+                Value::list(
+                    cards.iter().filter(|one| owner(one)).map(|card| self.card(card, is_virtual)),
+                ),
+            );
         }
         if let Some(disks) = self.list("virtual_disks") {
-            add("virtual_disks", Value::list(disks.iter().filter(|one| is_virtual && owner(one)).cloned()));
+            add(
+                "virtual_disks",
+                Value::list(disks.iter().filter(|one| is_virtual && owner(one)).cloned()),
+            );
         }
         self.addresses(machine, &mut add);
         let fields = machine.get("custom_fields").and_then(Value::as_map).into_iter().flatten();
-        let fields: Map =
-            fields.filter(|(_, value)| !matches!(value, Value::Null)).map(|(name, value)| (name.clone(), value.clone())).collect();
+        let fields: Map = fields
+            .filter(|(_, value)| !matches!(value, Value::Null))
+            .map(|(name, value)| (name.clone(), value.clone()))
+            .collect();
         match self.flat_fields {
             true => fields.iter().for_each(|(name, value)| add(&name.to_string(), value.clone())),
             false => add("custom_fields", fields.into()),
         }
-        for (name, flat) in [("config_context", self.flat_context), ("local_context_data", self.flat_local)] {
+        for (name, flat) in
+            [("config_context", self.flat_context), ("local_context_data", self.flat_local)]
+        {
             match machine.get(name) {
                 None => {}
                 Some(context) if flat => {
-                    context.as_map().into_iter().flatten().for_each(|(name, value)| add(&name.to_string(), value.clone()));
+                    context
+                        .as_map()
+                        .into_iter()
+                        .flatten()
+                        .for_each(|(name, value)| add(&name.to_string(), value.clone()));
                 }
                 Some(context) => add(name, self.one(context.clone())),
             }
@@ -144,40 +175,69 @@ impl<'a> Telling<'a> {
     /// cluster to `add`.
     fn places(&self, machine: &Value, add: &mut dyn FnMut(&str, Value)) {
         let texts = |all: Vec<String>| Value::list(all.into_iter().map(Value::from));
-        let find = |name: &str, id: Option<String>| self.list(name)?.iter().find(|one| id.is_some() && text(one, "id") == id);
+        let find = |name: &str, id: Option<String>| {
+            self.list(name)?.iter().find(|one| id.is_some() && text(one, "id") == id)
+        };
         if let Some(site) = find("sites", text(machine, "site.id")) {
             let shown = match self.site_data {
                 true => {
                     let mut parts = site.as_map().cloned().unwrap_or_default();
                     if let Some(prefixes) = self.list("prefixes") {
                         let here = |one: &&Value| {
-                            text(one, "site.id")
-                                .or_else(|| text(one, "scope_id").filter(|_| text(one, "scope_type").as_deref() == Some("dcim.site")))
-                                == text(site, "id")
+                            text(one, "site.id").or_else(|| {
+                                text(one, "scope_id").filter(|_| {
+                                    text(one, "scope_type").as_deref() == Some("dcim.site")
+                                })
+                            }) == text(site, "id")
                         };
-                        parts.insert(Value::str("prefixes"), Value::list(prefixes.iter().filter(here).map(|one| without(one, &["site"]))));
+                        parts.insert(
+                            Value::str("prefixes"),
+                            Value::list(
+                                prefixes.iter().filter(here).map(|one| without(one, &["site"])),
+                            ),
+                        );
                     }
                     Value::from(parts)
                 }
                 false => site.get("slug").cloned().unwrap_or_default(),
             };
             add(if self.plurals { "sites" } else { "site" }, self.one(shown));
-            add("regions", texts(chain(self.list("regions").unwrap_or_default(), text(site, "region.id"))));
-            add("site_groups", texts(chain(self.list("site_groups").unwrap_or_default(), text(site, "group.id"))));
+            add(
+                "regions",
+                texts(chain(self.list("regions").unwrap_or_default(), text(site, "region.id"))),
+            );
+            add(
+                "site_groups",
+                texts(chain(self.list("site_groups").unwrap_or_default(), text(site, "group.id"))),
+            );
             for name in ["facility", "time_zone"] {
-                if let Some(value) = text(site, name).filter(|_| self.by.iter().any(|by| by == name)) {
+                if let Some(value) =
+                    text(site, name).filter(|_| self.by.iter().any(|by| by == name))
+                {
                     add(name, value.replace('/', "_").into());
                 }
             }
         }
         if self.list("racks").is_some() {
-            add("locations", texts(chain(self.list("locations").unwrap_or_default(), text(machine, "location.id"))));
+            add(
+                "locations",
+                texts(chain(
+                    self.list("locations").unwrap_or_default(),
+                    text(machine, "location.id"),
+                )),
+            );
         }
-        if let Some(role) = find("racks", text(machine, "rack.id")).and_then(|rack| text(rack, "role.slug")) {
+        if let Some(role) =
+            find("racks", text(machine, "rack.id")).and_then(|rack| text(rack, "role.slug"))
+        {
             add("rack_role", role.into());
         }
         if let Some(cluster) = find("clusters", text(machine, "cluster.id")) {
-            for (name, way) in [("cluster", "name"), ("cluster_type", "type.slug"), ("cluster_group", "group.slug")] {
+            for (name, way) in [
+                ("cluster", "name"),
+                ("cluster_type", "type.slug"),
+                ("cluster_group", "group.slug"),
+            ] {
                 if let Some(value) = text(cluster, way) {
                     add(name, value.into());
                 }
@@ -189,11 +249,14 @@ impl<'a> Telling<'a> {
     fn card(&self, card: &Value, is_virtual: bool) -> Value {
         let kind = if is_virtual { "virtualization.vminterface" } else { "dcim.interface" };
         let own = |one: &&Value| {
-            text(one, "assigned_object_type").as_deref() == Some(kind) && text(one, "assigned_object_id") == text(card, "id")
+            text(one, "assigned_object_type").as_deref() == Some(kind)
+                && text(one, "assigned_object_id") == text(card, "id")
         };
         let addresses = self.list("addresses").unwrap_or_default().iter().filter(own);
         let mut parts = card.as_map().cloned().unwrap_or_default();
-        let addresses = addresses.map(|one| without(one, &["assigned_object_id", "assigned_object_type", "assigned_object"]));
+        let addresses = addresses.map(|one| {
+            without(one, &["assigned_object_id", "assigned_object_type", "assigned_object"])
+        });
         parts.insert(Value::str("ip_addresses"), Value::list(addresses));
         parts.into()
     }
@@ -201,21 +264,29 @@ impl<'a> Telling<'a> {
     /// Passes a machine's primary and out-of-band IP addresses, its DNS name and `ansible_host` to
     /// `add`.
     fn addresses(&self, machine: &Value, add: &mut dyn FnMut(&str, Value)) {
-        let bare =
-            |name: &str| text(machine, &format!("{name}.address")).map(|address| address.split('/').next().unwrap_or_default().to_owned());
+        let bare = |name: &str| {
+            text(machine, &format!("{name}.address"))
+                .map(|address| address.split('/').next().unwrap_or_default().to_owned())
+        };
         for name in ["primary_ip4", "primary_ip6", "oob_ip"] {
             if let Some(address) = bare(name) {
                 add(name, address.into());
             }
         }
         let main = text(machine, "primary_ip.id");
-        let known = self.list("addresses").unwrap_or_default().iter().find(|one| main.is_some() && text(one, "id") == main);
+        let known = self
+            .list("addresses")
+            .unwrap_or_default()
+            .iter()
+            .find(|one| main.is_some() && text(one, "id") == main);
         let name = known.and_then(|one| text(one, "dns_name"));
         if let Some(name) = &name {
             add("dns_name", Value::str(name));
         }
         let outside = if self.outside { bare("oob_ip") } else { None };
-        if let Some(address) = name.filter(|_| self.by_name).or(outside).or_else(|| bare("primary_ip")) {
+        if let Some(address) =
+            name.filter(|_| self.by_name).or(outside).or_else(|| bare("primary_ip"))
+        {
             add("ansible_host", address.into());
         }
     }
@@ -223,16 +294,25 @@ impl<'a> Telling<'a> {
     /// Renames the variables by the patterns of `rename_variables`.
     pub(super) fn shown(&self, known: Map) -> Result<Map> {
         let name = |name: &str| {
-            let changed = |(pattern, new): &(Pattern, String)| pattern.replace_all(name, new).ok().filter(|(_, count)| *count > 0);
+            let changed = |(pattern, new): &(Pattern, String)| {
+                pattern.replace_all(name, new).ok().filter(|(_, count)| *count > 0)
+            };
             self.renamed.iter().find_map(changed).map_or_else(|| name.to_owned(), |(name, _)| name)
         };
-        Ok(known.into_iter().map(|(key, value)| (Value::from(name(&key.to_string())), value)).collect())
+        Ok(known
+            .into_iter()
+            .map(|(key, value)| (Value::from(name(&key.to_string())), value))
+            .collect())
     }
 }
 
 /// Returns a dictionary without these keys.
 fn without(of: &Value, names: &[&str]) -> Value {
-    let parts = of.as_map().into_iter().flatten().filter(|(name, _)| !names.iter().any(|other| name.as_str() == Some(other)));
+    let parts = of
+        .as_map()
+        .into_iter()
+        .flatten()
+        .filter(|(name, _)| !names.iter().any(|other| name.as_str() == Some(other)));
     parts.map(|(name, value)| (name.clone(), value.clone())).collect::<Map>().into()
 }
 

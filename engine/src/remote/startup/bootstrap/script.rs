@@ -38,20 +38,32 @@ pub(super) fn script(
         let xz = if agent.comes_as(Form::Xz) { "1" } else { "" };
         // Only root could install the full agent next to a shared core agent.
         let core = core.as_ref().filter(|_| !forms.is_empty() && place != Place::Shared);
-        let core = core.map_or_else(|| "C=; T=0".to_owned(), |core| format!("C={}; T={}", core.hash, core.size));
-        format!("{}) k={}; H={hash}; S={size}; {core}; x={xz};;", names.join("|"), agent.machine.name)
+        let core = core.map_or_else(
+            || "C=; T=0".to_owned(),
+            |core| format!("C={}; T={}", core.hash, core.size),
+        );
+        format!(
+            "{}) k={}; H={hash}; S={size}; {core}; x={xz};;",
+            names.join("|"),
+            agent.machine.name
+        )
     });
     let choices: String = choices.collect();
     let tools = forms.iter().flat_map(|form| {
         let tools: &[(&str, &str)] = match form {
             // apt decompresses packages with its helper, so it exists on hosts without zstd.
-            Form::Zstd => &[("command -v zstd >/dev/null 2>&1", "zstd -dc"), ("[ -x /usr/lib/apt/apt-helper ]", "apt_dc")],
+            Form::Zstd => &[
+                ("command -v zstd >/dev/null 2>&1", "zstd -dc"),
+                ("[ -x /usr/lib/apt/apt-helper ]", "apt_dc"),
+            ],
             // Other programs named `xz` may not support the format.
             Form::Xz => &[("[ -n \"$x\" ] && xz --version 2>/dev/null | grep -q Utils", "xz -dc")],
             Form::Gzip => &[("command -v gzip >/dev/null 2>&1", "gzip -dc")],
             Form::Raw => &[],
         };
-        tools.iter().map(|(has, tool)| format!("if {has}; then f={}; z=\"{tool}\"; el", form.word()))
+        tools
+            .iter()
+            .map(|(has, tool)| format!("if {has}; then f={}; z=\"{tool}\"; el", form.word()))
     });
     let tools: String = tools.collect();
     let unlinked = |path: &str| format!("if [ -L \"{path}\" ]; then false; fi");
@@ -139,5 +151,9 @@ pub(super) fn script(
 /// Returns the agent's arguments, including the lock claim for a run that changes the host.
 pub(super) fn arguments(claim: Option<&str>) -> Vec<&str> {
     let log = agent_log::is_enabled().then_some(modules::agent::log::FLAG);
-    ["agent"].into_iter().chain(log).chain(claim.into_iter().flat_map(|claim| ["--claim", claim])).collect()
+    ["agent"]
+        .into_iter()
+        .chain(log)
+        .chain(claim.into_iter().flat_map(|claim| ["--claim", claim]))
+        .collect()
 }

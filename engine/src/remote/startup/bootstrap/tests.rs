@@ -12,18 +12,40 @@ const CLAIM: &str = "Y2xhaW0";
 /// claim.
 fn program(dir: &Path, number: u32) -> Program {
     let path = dir.join(format!("program-{number}"));
-    std::fs::write(&path, format!("#!/bin/sh\n[ \"$2$3\" = --claim{CLAIM} ] && echo \"$1 {number} $(umask)\"\n")).unwrap();
+    std::fs::write(
+        &path,
+        format!("#!/bin/sh\n[ \"$2$3\" = --claim{CLAIM} ] && echo \"$1 {number} $(umask)\"\n"),
+    )
+    .unwrap();
     Program::at(&path)
 }
 
 /// Runs the bootstrap script in `shell` with this home directory, and returns the agent's output.
-async fn boot(shell: &[&str], home: &Path, program: &Program, forms: &[Form], before: &str) -> Result<String> {
+async fn boot(
+    shell: &[&str],
+    home: &Path,
+    program: &Program,
+    forms: &[Form],
+    before: &str,
+) -> Result<String> {
     let home = format!("HOME={}", home.display());
     let mut forms = forms.to_vec();
     let mut started = loop {
-        let line =
-            format!("{before}{}", script(&program.agents().await?, &forms, Some(CLAIM), Place::Home, program.place_on("web").as_deref()));
-        let args: Vec<&str> = ["-u", "XDG_CACHE_HOME", &home].into_iter().chain(shell.iter().copied()).chain(["-c", &line]).collect();
+        let line = format!(
+            "{before}{}",
+            script(
+                &program.agents().await?,
+                &forms,
+                Some(CLAIM),
+                Place::Home,
+                program.place_on("web").as_deref()
+            )
+        );
+        let args: Vec<&str> = ["-u", "XDG_CACHE_HOME", &home]
+            .into_iter()
+            .chain(shell.iter().copied())
+            .chain(["-c", &line])
+            .collect();
         let channel = Channel::local("/usr/bin/env".as_ref(), "env".as_ref(), &args).unwrap();
         match receive("web", channel, program, None, std::future::pending()).await? {
             Received::Foreign(uname) => program.find("web", &uname)?,
@@ -41,22 +63,36 @@ async fn boot(shell: &[&str], home: &Path, program: &Program, forms: &[Form], be
 
 fn cached(home: &Path) -> Vec<PathBuf> {
     let found = std::fs::read_dir(home.join(".cache/engine")).unwrap().map(|e| e.unwrap().path());
-    let mut found: Vec<PathBuf> = found.filter(|path| path.to_string_lossy().contains("/agent-")).collect();
+    let mut found: Vec<PathBuf> =
+        found.filter(|path| path.to_string_lossy().contains("/agent-")).collect();
     found.sort();
     found
 }
 
 fn shells() -> Vec<Vec<&'static str>> {
     let all = [vec!["sh"], vec!["bash"], vec!["busybox", "sh"]];
-    all.into_iter().filter(|shell| std::process::Command::new(shell[0]).args(&shell[1..]).args(["-c", ":"]).output().is_ok()).collect()
+    all.into_iter()
+        .filter(|shell| {
+            std::process::Command::new(shell[0])
+                .args(&shell[1..])
+                .args(["-c", ":"])
+                .output()
+                .is_ok()
+        })
+        .collect()
 }
 
 #[test]
 fn every_login_shell_can_pass_it_on() {
     for place in [Place::Home, Place::Elsewhere, Place::Shared] {
         let agent = Executable::at("agent".as_ref(), "agent".as_ref(), Machine::own());
-        let script =
-            script(&[(agent.into(), Identity { hash: "ab".repeat(32), size: 5, core: None })], &Form::ALL, None, place, Some("$HOME/tmp"));
+        let script = script(
+            &[(agent.into(), Identity { hash: "ab".repeat(32), size: 5, core: None })],
+            &Form::ALL,
+            None,
+            place,
+            Some("$HOME/tmp"),
+        );
         assert!(!script.contains(['\'', '\\', '!', '\n']), "{script}");
     }
 }
@@ -67,14 +103,26 @@ async fn sent_once_then_found_then_sent_again_when_broken() {
         for forms in (0..=Form::ALL.len()).map(|from| &Form::ALL[from..]) {
             let dir = tempfile::tempdir().unwrap();
             let program = program(dir.path(), 1);
-            let umask = String::from_utf8(std::process::Command::new("sh").args(["-c", "umask"]).output().unwrap().stdout).unwrap();
+            let umask = String::from_utf8(
+                std::process::Command::new("sh").args(["-c", "umask"]).output().unwrap().stdout,
+            )
+            .unwrap();
             let expected = format!("agent 1 {umask}");
-            assert_eq!(boot(&shell, dir.path(), &program, forms, "").await.unwrap(), expected, "{shell:?}");
+            assert_eq!(
+                boot(&shell, dir.path(), &program, forms, "").await.unwrap(),
+                expected,
+                "{shell:?}"
+            );
             let files = cached(dir.path());
             assert_eq!(files.len(), 1, "{files:?}");
             let inode = std::fs::metadata(&files[0]).unwrap().ino();
             assert_eq!(std::fs::metadata(&files[0]).unwrap().mode() & 0o777, 0o700);
-            assert_eq!(boot(&shell, dir.path(), &program, forms, "echo Welcome; printf unended;").await.unwrap(), expected);
+            assert_eq!(
+                boot(&shell, dir.path(), &program, forms, "echo Welcome; printf unended;")
+                    .await
+                    .unwrap(),
+                expected
+            );
             assert_eq!(std::fs::metadata(&files[0]).unwrap().ino(), inode, "found, not sent");
             let unread = "sha256sum() { echo read again >&2; return 1; };";
             assert_eq!(boot(&shell, dir.path(), &program, forms, unread).await.unwrap(), expected);
@@ -92,7 +140,12 @@ async fn another_form_where_one_cannot_be_unpacked() {
     let dir = tempfile::tempdir().unwrap();
     let program = program(dir.path(), 1);
     let wrong = "zstd() { cat; }; xz() { echo XZ Utils; }; gzip() { echo; };";
-    assert!(boot(&["sh"], dir.path(), &program, &Form::ALL, wrong).await.unwrap().starts_with("agent 1 "));
+    assert!(
+        boot(&["sh"], dir.path(), &program, &Form::ALL, wrong)
+            .await
+            .unwrap()
+            .starts_with("agent 1 ")
+    );
     assert_eq!(cached(dir.path()).len(), 1);
 }
 
@@ -108,7 +161,9 @@ async fn large_agents_go_in_pieces() {
     }));
     std::fs::write(&path, &bytes).unwrap();
     let program = Program::at(&path);
-    assert!(program.agents().await.unwrap()[0].0.packed(Form::Gzip).await.unwrap().len() > 2 * PIECE);
+    assert!(
+        program.agents().await.unwrap()[0].0.packed(Form::Gzip).await.unwrap().len() > 2 * PIECE
+    );
     for forms in (0..=Form::ALL.len()).map(|from| &Form::ALL[from..]) {
         let home = dir.path().join(forms.len().to_string());
         std::fs::create_dir(&home).unwrap();
@@ -122,16 +177,32 @@ async fn links_do_not_count_and_old_agents_go() {
     let dir = tempfile::tempdir().unwrap();
     for number in 1..=4 {
         let program = program(dir.path(), number);
-        assert!(boot(&["sh"], dir.path(), &program, &Form::ALL[1..], "").await.unwrap().starts_with(&format!("agent {number} ")));
+        assert!(
+            boot(&["sh"], dir.path(), &program, &Form::ALL[1..], "")
+                .await
+                .unwrap()
+                .starts_with(&format!("agent {number} "))
+        );
     }
     assert_eq!(cached(dir.path()).len(), 2);
-    assert_eq!(std::fs::read_dir(dir.path().join(".cache/engine")).unwrap().count(), 4, "each with what was seen of it");
+    assert_eq!(
+        std::fs::read_dir(dir.path().join(".cache/engine")).unwrap().count(),
+        4,
+        "each with what was seen of it"
+    );
     let program = program(dir.path(), 5);
-    let place = dir.path().join(".cache/engine").join(format!("agent-{}", program.agents().await.unwrap()[0].1.hash));
-    std::fs::set_permissions(&program.path, std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
+    let place = dir
+        .path()
+        .join(".cache/engine")
+        .join(format!("agent-{}", program.agents().await.unwrap()[0].1.hash));
+    std::fs::set_permissions(&program.path, std::os::unix::fs::PermissionsExt::from_mode(0o755))
+        .unwrap();
     std::os::unix::fs::symlink(&program.path, &place).unwrap();
     boot(&["sh"], dir.path(), &program, &Form::ALL[1..], "").await.unwrap();
-    assert!(std::fs::symlink_metadata(&place).unwrap().is_file(), "a link is replaced by the agent itself");
+    assert!(
+        std::fs::symlink_metadata(&place).unwrap().is_file(),
+        "a link is replaced by the agent itself"
+    );
 }
 
 #[tokio::test]
@@ -144,7 +215,9 @@ async fn what_was_cut_off_goes_in_time() {
         std::fs::File::create(folder.join(name)).unwrap().set_modified(hours(age)).unwrap();
     }
     boot(&["sh"], dir.path(), &program(dir.path(), 1), &Form::ALL[1..], "").await.unwrap();
-    let left = std::fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
+    let left = std::fs::read_dir(&folder)
+        .unwrap()
+        .map(|entry| entry.unwrap().file_name().into_string().unwrap());
     assert_eq!(left.filter(|name| name.starts_with(".new-")).collect::<Vec<_>>(), [".new-3"]);
 }
 
@@ -168,9 +241,12 @@ async fn a_named_folder_stands_for_the_home() {
     let dir = tempfile::tempdir().unwrap();
     let (program, place) = (program(dir.path(), 1), dir.path().join("named"));
     program.place("web", &place.display().to_string());
-    let said = boot(&["sh"], &dir.path().join("missing"), &program, &Form::ALL[1..], "").await.unwrap();
+    let said =
+        boot(&["sh"], &dir.path().join("missing"), &program, &Form::ALL[1..], "").await.unwrap();
     assert!(said.starts_with("agent 1 "), "{said}");
-    let kept = std::fs::read_dir(place).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
+    let kept = std::fs::read_dir(place)
+        .unwrap()
+        .map(|entry| entry.unwrap().file_name().into_string().unwrap());
     assert!(kept.into_iter().all(|name| name.starts_with(".engine-")));
 }
 
@@ -180,11 +256,26 @@ async fn hosts_that_cannot_are_told() {
     let program = program(dir.path(), 1);
     let foreign = "uname() { echo Linux riscv64; };";
     let error = boot(&["sh"], dir.path(), &program, &Form::ALL[1..], foreign).await.err().unwrap();
-    assert_eq!(error.summary, "web is a `Linux riscv64` machine, and this program has no agent for it");
+    assert_eq!(
+        error.summary,
+        "web is a `Linux riscv64` machine, and this program has no agent for it"
+    );
     let full = "head() { echo no space >&2; return 1; };";
     let error = boot(&["sh"], dir.path(), &program, &[Form::Gzip], full).await.err().unwrap();
-    assert_eq!((error.summary.as_str(), &error.notes[0][..]), ("the agent did not arrive whole on web", "no space"));
-    let error = boot(&["sh"], dir.path(), &program, &Form::ALL[1..], "echo This account is closed; exit 1;").await.err().unwrap();
+    assert_eq!(
+        (error.summary.as_str(), &error.notes[0][..]),
+        ("the agent did not arrive whole on web", "no space")
+    );
+    let error = boot(
+        &["sh"],
+        dir.path(),
+        &program,
+        &Form::ALL[1..],
+        "echo This account is closed; exit 1;",
+    )
+    .await
+    .err()
+    .unwrap();
     assert_eq!(error.summary, "web does not run commands of a shell");
     assert!(error.notes.iter().any(|note| note == "This account is closed"), "{:?}", error.notes);
 }

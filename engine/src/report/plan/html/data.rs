@@ -122,14 +122,17 @@ pub(crate) fn block(plan: &Plan, outline: &Outline<'_>, timeline: Option<&Timed>
     let mut out = String::with_capacity(json.len() + json.len() / 16);
     for c in json.chars() {
         match c {
-            '<' | '>' | '&' | '\u{2028}' | '\u{2029}' => out.push_str(&format!("\\u{:04x}", u32::from(c))),
+            '<' | '>' | '&' | '\u{2028}' | '\u{2029}' => {
+                out.push_str(&format!("\\u{:04x}", u32::from(c)))
+            }
             c => out.push(c),
         }
     }
     out
 }
 
-/// Builds the data for the page's script, with equal rows and diffs stored once and hosts grouped by the rows that they share.
+/// Builds the data for the page's script, with equal rows and diffs stored once and hosts grouped
+/// by the rows that they share.
 fn data<'a>(plan: &'a Plan, outline: &Outline<'a>, timeline: Option<&'a Timed>) -> Data<'a> {
     let hosts: IndexSet<&str> = plan.hosts().into_iter().collect();
     let (mut plays, mut tasks) = (Vec::new(), Vec::new());
@@ -141,17 +144,30 @@ fn data<'a>(plan: &'a Plan, outline: &Outline<'a>, timeline: Option<&'a Timed>) 
             let number = tasks.len();
             let Source { name, place } = outline.source(task);
             let role = outline::role(task).0.map(legible::line);
-            tasks.push(Task { n: name, o: role, m: &task.module, p: place, h: task.handler, u: play.undeclared });
+            tasks.push(Task {
+                n: name,
+                o: role,
+                m: &task.module,
+                p: place,
+                h: task.handler,
+                u: play.undeclared,
+            });
             for (host, row) in &task.hosts {
                 for line in lines(number, task, row, outline, &mut texts) {
-                    let (at, _) = rows.insert_full(serde_json::to_string(&line).unwrap_or_default());
+                    let (at, _) =
+                        rows.insert_full(serde_json::to_string(&line).unwrap_or_default());
                     of_host.entry(host).or_default().push(at);
                 }
             }
         }
-        plays.push(Play { name: &play.name, hosts: play.hosts.len(), tasks: (first..tasks.len()).collect() });
+        plays.push(Play {
+            name: &play.name,
+            hosts: play.hosts.len(),
+            tasks: (first..tasks.len()).collect(),
+        });
     }
-    let all = Sections::of(hosts.iter().map(|host| (*host, of_host.remove(host).unwrap_or_default())));
+    let all =
+        Sections::of(hosts.iter().map(|host| (*host, of_host.remove(host).unwrap_or_default())));
     let group = |section: &Section<'_>| Group {
         title: legible::line(&ranges(&section.hosts)).into_owned(),
         rows: all.told_in(section).into_iter().copied().collect(),
@@ -164,14 +180,15 @@ fn data<'a>(plan: &'a Plan, outline: &Outline<'a>, timeline: Option<&'a Timed>) 
         tasks,
         rows: rows.iter().filter_map(|line| serde_json::from_str(line).ok()).collect(),
         texts: texts.into_iter().collect(),
-        unchanged: Some(legible::line(&ranges(&all.silent)).into_owned()).filter(|names| !names.is_empty()),
+        unchanged: Some(legible::line(&ranges(&all.silent)).into_owned())
+            .filter(|names| !names.is_empty()),
         warnings: plan.warnings.iter().map(String::as_str).collect(),
         timeline,
     }
 }
 
-/// Converts the planned result of task `number` on one host into rows of the page: one per change, and one for a failure or for an unknown
-/// result without changes. Adds diffs to `texts`.
+/// Converts the planned result of task `number` on one host into rows of the page: one per change,
+/// and one for a failure or for an unknown result without changes. Adds diffs to `texts`.
 fn lines<'a>(
     number: usize,
     task: &'a PlannedTask,
@@ -187,11 +204,24 @@ fn lines<'a>(
     let about = || Some(legible::line(about)).filter(|about| !about.is_empty());
     let reason = || Some(legible::lines(why)).filter(|why| !why.is_empty());
     let by = || {
-        outline.certainty.decides(outline.source(task), row).map(|by| legible::line(&format!("{} ({})", by.name, by.place)).into_owned())
+        outline
+            .certainty
+            .decides(outline.source(task), row)
+            .map(|by| legible::line(&format!("{} ({})", by.name, by.place)).into_owned())
     };
     let delegate = || row.delegate.as_deref().map(legible::line);
-    let bare =
-        |a| Line { t: number, a, k: &task.module, n: about(), s: None, r: reason(), b: by(), x: false, w: delegate(), f: Vec::new() };
+    let bare = |a| Line {
+        t: number,
+        a,
+        k: &task.module,
+        n: about(),
+        s: None,
+        r: reason(),
+        b: by(),
+        x: false,
+        w: delegate(),
+        f: Vec::new(),
+    };
     if row.failed {
         return vec![bare("failed")];
     }
@@ -204,7 +234,9 @@ fn lines<'a>(
         t: number,
         a: if row.is_unknown() { "unknown" } else { word(change.action) },
         k: &change.kind,
-        n: Some(legible::line(outline::script(change).map_or(&change.name, |_| ""))).filter(|name| !name.is_empty()).or_else(about),
+        n: Some(legible::line(outline::script(change).map_or(&change.name, |_| "")))
+            .filter(|name| !name.is_empty())
+            .or_else(about),
         s: outline::script(change).map(legible::lines),
         r: reason()
             .or_else(|| change.mark().map(|mark| Cow::Owned(legible::line(&mark).into_owned())))
@@ -217,11 +249,14 @@ fn lines<'a>(
     forgiven.into_iter().chain(row.changes.iter().map(&mut of)).collect()
 }
 
-/// Converts a changed field for the page: its values before and after, or the index of its diff, which is added to `texts`.
+/// Converts a changed field for the page: its values before and after, or the index of its diff,
+/// which is added to `texts`.
 fn attribute<'a>(field: &'a PlannedField, texts: &mut IndexSet<Cow<'a, str>>) -> Attribute<'a> {
     let value = |value: &'a Value| (!matches!(value, Value::Null)).then(|| legible::value(value));
     match outline::diff(field) {
-        Some(diff) => Attribute { n: &field.name, b: None, a: None, d: Some(texts.insert_full(diff).0) },
+        Some(diff) => {
+            Attribute { n: &field.name, b: None, a: None, d: Some(texts.insert_full(diff).0) }
+        }
         None => {
             let before = if outline::is_open(&field.before) { None } else { value(&field.before) };
             Attribute { n: &field.name, b: before, a: value(&field.after), d: None }

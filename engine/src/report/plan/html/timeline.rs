@@ -40,7 +40,10 @@ impl Timeline {
 
     /// Returns a snapshot of the task timings per host, with the total time so far.
     pub fn timed(&self) -> Timed {
-        let lanes = lock(&self.lanes).iter().map(|(host, spans)| Lane { host: line(host).into_owned(), spans: spans.clone() }).collect();
+        let lanes = lock(&self.lanes)
+            .iter()
+            .map(|(host, spans)| Lane { host: line(host).into_owned(), spans: spans.clone() })
+            .collect();
         Timed { whole: self.started.elapsed().as_secs_f64(), lanes }
     }
 }
@@ -59,6 +62,11 @@ impl Observer for Timeline {
             (false, Changed::Yes) => "yes",
             _ => "",
         };
-        lock(&self.lanes).entry(host.clone()).or_default().push(Span(line(&task.name).into_owned(), began, took, what));
+        lock(&self.lanes).entry(host.clone()).or_default().push(Span(
+            line(&task.name).into_owned(),
+            began,
+            took,
+            what,
+        ));
     }
 }

@@ -27,7 +27,11 @@ pub(super) struct Difference {
 }
 
 impl Accounts<'_> {
-    pub(super) fn differences(&mut self, user: &User, desired: &DesiredUser) -> Result<Vec<Difference>, ModuleError> {
+    pub(super) fn differences(
+        &mut self,
+        user: &User,
+        desired: &DesiredUser,
+    ) -> Result<Vec<Difference>, ModuleError> {
         let mut found = Vec::new();
         let mut differ = |name, before: Value, after: Value, options: &[&str]| {
             let options = options.iter().map(|o| o.to_string()).collect();
@@ -35,19 +39,34 @@ impl Accounts<'_> {
         };
         if let Some(uid) = desired.uid.filter(|u| *u != user.entry.uid || user.planned) {
             let uid_text = uid.to_string();
-            let options: &[&str] = if desired.non_unique { &["-u", &uid_text, "-o"] } else { &["-u", &uid_text] };
-            let before = if user.planned { Value::unknown(format!("uid of {}", user.entry.name)) } else { user.entry.uid.into() };
+            let options: &[&str] =
+                if desired.non_unique { &["-u", &uid_text, "-o"] } else { &["-u", &uid_text] };
+            let before = if user.planned {
+                Value::unknown(format!("uid of {}", user.entry.name))
+            } else {
+                user.entry.uid.into()
+            };
             differ("uid", before, uid.into(), options);
         }
         if let Some(group) = &desired.group {
             let (group, gid) = self.group_argument(group)?;
             let planned_name = user.planned_group.then(|| self.primary_group_of(user));
             if planned_name.as_ref().map_or(gid != Some(user.entry.gid), |name| *name != group) {
-                let name = if planned_name.is_some() { planned_name } else { self.group_name(user.entry.gid)? };
+                let name = if planned_name.is_some() {
+                    planned_name
+                } else {
+                    self.group_name(user.entry.gid)?
+                };
                 let before = name.map_or(user.entry.gid.into(), Value::from);
                 // `lusermod` requires a numeric GID.
-                let number = gid.filter(|_| desired.local && has("lusermod")).map(|g| g.to_string());
-                differ("group", before, group.as_str().into(), &["-g", number.as_deref().unwrap_or(&group)]);
+                let number =
+                    gid.filter(|_| desired.local && has("lusermod")).map(|g| g.to_string());
+                differ(
+                    "group",
+                    before,
+                    group.as_str().into(),
+                    &["-g", number.as_deref().unwrap_or(&group)],
+                );
             }
         }
         if let Some(groups) = &desired.groups {
@@ -58,16 +77,29 @@ impl Accounts<'_> {
             }
         }
         if let Some(comment) = desired.comment.as_ref().filter(|c| **c != user.entry.comment) {
-            differ("comment", user.entry.comment.as_str().into(), comment.as_str().into(), &["-c", comment]);
+            differ(
+                "comment",
+                user.entry.comment.as_str().into(),
+                comment.as_str().into(),
+                &["-c", comment],
+            );
         }
         if let Some(home) = desired.home.as_ref().filter(|h| **h != user.entry.home) {
-            let options: &[&str] = if desired.move_home { &["-d", home, "-m"] } else { &["-d", home] };
+            let options: &[&str] =
+                if desired.move_home { &["-d", home, "-m"] } else { &["-d", home] };
             differ("home", user.entry.home.as_str().into(), home.as_str().into(), options);
         }
         if let Some(shell) = desired.shell.as_ref().filter(|s| **s != user.entry.shell) {
-            differ("shell", user.entry.shell.as_str().into(), shell.as_str().into(), &["-s", shell]);
+            differ(
+                "shell",
+                user.entry.shell.as_str().into(),
+                shell.as_str().into(),
+                &["-s", shell],
+            );
         }
-        if let Some(groups) = found.iter_mut().find(|d| d.name == "groups" && desired.local && has("lgroupmod")) {
+        if let Some(groups) =
+            found.iter_mut().find(|d| d.name == "groups" && desired.local && has("lgroupmod"))
+        {
             use_lgroupmod(groups, &user.groups);
         }
         self.expiry_differences(user, desired, &mut found);
@@ -78,16 +110,25 @@ impl Accounts<'_> {
     fn expiry_differences(&self, user: &User, desired: &DesiredUser, found: &mut Vec<Difference>) {
         let shadow = user.shadow.clone().unwrap_or_default();
         let local = desired.local && has("lchage");
-        if let Some(days) = desired.expires.map(expiry).filter(|d| *d != shadow.expires || user.shadow.is_none()) {
+        if let Some(days) =
+            desired.expires.map(expiry).filter(|d| *d != shadow.expires || user.shadow.is_none())
+        {
             let text = days.map(date).unwrap_or_default();
             let before = shadow.expires.map(date).into();
             let (means, options) = match local {
                 true => (Means::Ageing, vec!["-E".to_string(), days.unwrap_or(-1).to_string()]),
                 false => (Means::Account, vec!["-e".to_string(), text.clone()]),
             };
-            found.push(Difference { name: "expires", before, after: text.as_str().into(), means, options });
+            found.push(Difference {
+                name: "expires",
+                before,
+                after: text.as_str().into(),
+                means,
+                options,
+            });
         }
-        let inactive = (if local { Means::Ageing } else { Means::Account }, if local { "-I" } else { "-f" });
+        let inactive =
+            (if local { Means::Ageing } else { Means::Account }, if local { "-I" } else { "-f" });
         for (name, now, wanted, (means, flag)) in [
             ("password_expire_min", shadow.least, desired.ageing.least, (Means::Ageing, "-m")),
             ("password_expire_max", shadow.most, desired.ageing.most, (Means::Ageing, "-M")),
@@ -96,23 +137,47 @@ impl Accounts<'_> {
         ] {
             if let Some(days) = wanted.filter(|w| Some(*w).filter(|d| *d >= 0) != now) {
                 let options = vec![flag.to_string(), days.to_string()];
-                found.push(Difference { name, before: now.into(), after: days.into(), means, options });
+                found.push(Difference {
+                    name,
+                    before: now.into(),
+                    after: days.into(),
+                    means,
+                    options,
+                });
             }
         }
     }
 
-    fn password_differences(&self, user: &User, desired: &DesiredUser, found: &mut Vec<Difference>) {
+    fn password_differences(
+        &self,
+        user: &User,
+        desired: &DesiredUser,
+        found: &mut Vec<Difference>,
+    ) {
         let hash = user.shadow.as_ref().map_or("", |s| s.hash.as_str());
         // The lock is compared separately. An empty hash still differs from a bare lock, because it
         // allows login without a password.
-        let differ = |one: &str, other: &str| bare(one) != bare(other) || one.is_empty() != other.is_empty();
-        let password = desired.password.as_deref().filter(|p| !desired.password_on_create_only && differ(p, hash));
+        let differ =
+            |one: &str, other: &str| bare(one) != bare(other) || one.is_empty() != other.is_empty();
+        let password = desired
+            .password
+            .as_deref()
+            .filter(|p| !desired.password_on_create_only && differ(p, hash));
         // An account without a password cannot be unlocked.
         let unlocks = hash.starts_with('!') && !bare(hash).is_empty();
         if let Some(password) = password {
-            let (before, after) = (Value::str(hash).into_secret(), Value::str(password).into_secret());
-            found.push(Difference { name: "password", before, after, means: Means::Password, options: Vec::new() });
-        } else if let Some(locked) = desired.locked.filter(|lock| if *lock { !hash.starts_with('!') } else { unlocks }) {
+            let (before, after) =
+                (Value::str(hash).into_secret(), Value::str(password).into_secret());
+            found.push(Difference {
+                name: "password",
+                before,
+                after,
+                means: Means::Password,
+                options: Vec::new(),
+            });
+        } else if let Some(locked) =
+            desired.locked.filter(|lock| if *lock { !hash.starts_with('!') } else { unlocks })
+        {
             let options = vec![if locked { "-L" } else { "-U" }.to_string()];
             found.push(Difference {
                 name: "password_lock",
@@ -126,7 +191,12 @@ impl Accounts<'_> {
 
     /// Returns the groups that should list the user as a member, sorted. This can include the
     /// primary group, because some programs read only the member lists.
-    pub(super) fn wanted_groups(&mut self, user: &User, desired: &DesiredUser, groups: &[String]) -> Result<Vec<String>, ModuleError> {
+    pub(super) fn wanted_groups(
+        &mut self,
+        user: &User,
+        desired: &DesiredUser,
+        groups: &[String],
+    ) -> Result<Vec<String>, ModuleError> {
         let mut wanted = if desired.append { user.groups.clone() } else { Vec::new() };
         for group in groups.iter().filter(|g| !g.is_empty()) {
             wanted.push(self.group_argument(group)?.0);
@@ -137,15 +207,18 @@ impl Accounts<'_> {
     }
 }
 
-/// Turns a difference in groups into `+GROUP` and `-GROUP` steps for `lgroupmod`, since `lusermod` cannot set groups.
+/// Turns a difference in groups into `+GROUP` and `-GROUP` steps for `lgroupmod`, since `lusermod`
+/// cannot set groups.
 fn use_lgroupmod(groups: &mut Difference, now: &[String]) {
-    let wanted: Vec<String> = groups.after.as_list().into_iter().flatten().map(Value::to_string).collect();
+    let wanted: Vec<String> =
+        groups.after.as_list().into_iter().flatten().map(Value::to_string).collect();
     groups.means = Means::Groups;
     groups.options = wanted.iter().filter(|g| !now.contains(g)).map(|g| format!("+{g}")).collect();
     groups.options.extend(now.iter().filter(|g| !wanted.contains(g)).map(|g| format!("-{g}")));
 }
 
-/// Converts the `expires` timestamp from seconds to days since 1970. Returns `None` for a negative one, which means never.
+/// Converts the `expires` timestamp from seconds to days since 1970. Returns `None` for a negative
+/// one, which means never.
 pub(super) fn expiry(seconds: f64) -> Option<i64> {
     (seconds >= 0.0).then_some((seconds / 86400.0).floor() as i64)
 }

@@ -11,11 +11,17 @@ impl Host {
     ///
     /// # Errors
     /// Fails if the directory or a file in it cannot be read.
-    pub fn build_context(&mut self, folder: &Path, dockerfile: &str) -> Result<Vec<u8>, ModuleError> {
+    pub fn build_context(
+        &mut self,
+        folder: &Path,
+        dockerfile: &str,
+    ) -> Result<Vec<u8>, ModuleError> {
         if !folder.is_dir() {
-            return Err(
-                Failure::new(format!("Requested build path {} could not be found or you do not have access.", folder.display())).into()
-            );
+            return Err(Failure::new(format!(
+                "Requested build path {} could not be found or you do not have access.",
+                folder.display()
+            ))
+            .into());
         }
         let text = fs::read_to_string(folder.join(".dockerignore")).unwrap_or_default();
         let rules = rules(&text);
@@ -27,7 +33,10 @@ impl Host {
     }
 
     /// Runs `work` in an apply and returns true. In a plan, skips it and returns false.
-    pub fn attempt(&mut self, work: impl FnOnce(&mut Host) -> Result<(), ModuleError>) -> Result<bool, ModuleError> {
+    pub fn attempt(
+        &mut self,
+        work: impl FnOnce(&mut Host) -> Result<(), ModuleError>,
+    ) -> Result<bool, ModuleError> {
         self.require_approval()?;
         if self.is_live() { work(self).map(|()| true) } else { Ok(false) }
     }
@@ -41,9 +50,16 @@ impl Host {
 
 /// Recursively adds the directory `below`, relative to `root`, to the archive. Skips paths that the
 /// `.dockerignore` rules exclude.
-fn pack(root: &Path, below: &str, rules: &[(Regex, bool)], dockerfile: &str, archive: &mut tar::Builder<Vec<u8>>) -> std::io::Result<()> {
-    let mut names: Vec<String> =
-        fs::read_dir(root.join(below))?.map(|e| e.map(|e| e.file_name().to_string_lossy().into_owned())).collect::<Result<_, _>>()?;
+fn pack(
+    root: &Path,
+    below: &str,
+    rules: &[(Regex, bool)],
+    dockerfile: &str,
+    archive: &mut tar::Builder<Vec<u8>>,
+) -> std::io::Result<()> {
+    let mut names: Vec<String> = fs::read_dir(root.join(below))?
+        .map(|e| e.map(|e| e.file_name().to_string_lossy().into_owned()))
+        .collect::<Result<_, _>>()?;
     names.sort();
     for name in names {
         let path = if below.is_empty() { name } else { format!("{below}/{name}") };
@@ -71,7 +87,11 @@ fn pack(root: &Path, below: &str, rules: &[(Regex, bool)], dockerfile: &str, arc
 fn is_ignored(path: &str, rules: &[(Regex, bool)]) -> bool {
     let mut out = false;
     for (rule, ignore) in rules {
-        let fits = path.match_indices('/').map(|(at, _)| &path[..at]).chain([path]).any(|part| rule.is_match(part));
+        let fits = path
+            .match_indices('/')
+            .map(|(at, _)| &path[..at])
+            .chain([path])
+            .any(|part| rule.is_match(part));
         if fits {
             out = *ignore;
         }
@@ -79,12 +99,15 @@ fn is_ignored(path: &str, rules: &[(Regex, bool)]) -> bool {
     out
 }
 
-/// Parses a `.dockerignore` into regular expressions, each with true if it excludes and false if it re-includes (`!`).
+/// Parses a `.dockerignore` into regular expressions, each with true if it excludes and false if it
+/// re-includes (`!`).
 fn rules(text: &str) -> Vec<(Regex, bool)> {
-    let lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
+    let lines =
+        text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
     lines
         .filter_map(|line| {
-            let (line, ignore) = line.strip_prefix('!').map_or((line, true), |rest| (rest.trim(), false));
+            let (line, ignore) =
+                line.strip_prefix('!').map_or((line, true), |rest| (rest.trim(), false));
             let line = line.trim_start_matches("./").trim_matches('/');
             let mut source = String::from("^");
             let mut chars = line.chars().peekable();
@@ -142,7 +165,11 @@ mod tests {
         let path = bench.path("app");
         let packed = bench.host.build_context(&path, "Dockerfile").unwrap();
         let mut archive = tar::Archive::new(packed.as_slice());
-        let names: Vec<String> = archive.entries().unwrap().map(|e| e.unwrap().path().unwrap().display().to_string()).collect();
+        let names: Vec<String> = archive
+            .entries()
+            .unwrap()
+            .map(|e| e.unwrap().path().unwrap().display().to_string())
+            .collect();
         assert_eq!(names, [".dockerignore", "Dockerfile", "bin", "bin/run"]);
         assert!(bench.host.build_context(&path.join("nothing"), "Dockerfile").is_err());
     }

@@ -50,7 +50,9 @@ impl Tunnel {
         let (stream, theirs) = UnixStream::pair()?;
         let mut ssh = Command::new("ssh");
         ssh.args(["-T", "-o", "BatchMode=yes", "--", &place, "docker", "system", "dial-stdio"]);
-        ssh.stdin(OwnedFd::from(theirs.try_clone()?)).stdout(OwnedFd::from(theirs)).stderr(Stdio::piped());
+        ssh.stdin(OwnedFd::from(theirs.try_clone()?))
+            .stdout(OwnedFd::from(theirs))
+            .stderr(Stdio::piped());
         Ok(Tunnel { stream, ssh: ssh.spawn()?, answered: false })
     }
 }
@@ -91,18 +93,29 @@ impl Drop for Tunnel {
     }
 }
 
-/// Connects to a Docker Engine by Unix socket, SSH, TCP or TLS, with `patience` as the timeout; `None` or zero means no timeout.
-pub(super) fn open(engine: &Engine, patience: Option<Duration>) -> Result<Box<dyn Connection>, String> {
+/// Connects to a Docker Engine by Unix socket, SSH, TCP or TLS, with `patience` as the timeout;
+/// `None` or zero means no timeout.
+pub(super) fn open(
+    engine: &Engine,
+    patience: Option<Duration>,
+) -> Result<Box<dyn Connection>, String> {
     let patience = patience.filter(|time| !time.is_zero());
     let words = |error: std::io::Error| error.to_string();
     if let Some(socket) = engine.address.strip_prefix("unix://") {
         let stream = UnixStream::connect(socket).map_err(words)?;
-        stream.set_read_timeout(patience).and_then(|()| stream.set_write_timeout(patience)).map_err(words)?;
+        stream
+            .set_read_timeout(patience)
+            .and_then(|()| stream.set_write_timeout(patience))
+            .map_err(words)?;
         return Ok(Box::new(stream));
     }
     if let Some(place) = engine.address.strip_prefix("ssh://") {
         let tunnel = Tunnel::open(place).map_err(|error| format!("ssh: {error}"))?;
-        tunnel.stream.set_read_timeout(patience).and_then(|()| tunnel.stream.set_write_timeout(patience)).map_err(words)?;
+        tunnel
+            .stream
+            .set_read_timeout(patience)
+            .and_then(|()| tunnel.stream.set_write_timeout(patience))
+            .map_err(words)?;
         return Ok(Box::new(tunnel));
     }
     let (scheme, rest) = engine.address.split_once("://").unwrap_or(("tcp", &engine.address));
@@ -114,7 +127,10 @@ pub(super) fn open(engine: &Engine, patience: Option<Duration>) -> Result<Box<dy
     let place = rest.trim_end_matches('/');
     let (name, _) = place.rsplit_once(':').ok_or("the address has no port")?;
     let stream = connect_tcp(place, patience)?;
-    stream.set_read_timeout(patience).and_then(|()| stream.set_write_timeout(patience)).map_err(words)?;
+    stream
+        .set_read_timeout(patience)
+        .and_then(|()| stream.set_write_timeout(patience))
+        .map_err(words)?;
     if !secure {
         return Ok(Box::new(stream));
     }
@@ -132,7 +148,10 @@ pub(super) fn open(engine: &Engine, patience: Option<Duration>) -> Result<Box<dy
 fn connect_tcp(place: &str, patience: Option<Duration>) -> Result<TcpStream, String> {
     let mut trouble = "the host name is not known".to_string();
     for address in place.to_socket_addrs().map_err(|e| e.to_string())? {
-        let reached = patience.map_or_else(|| TcpStream::connect(address), |patience| TcpStream::connect_timeout(&address, patience));
+        let reached = patience.map_or_else(
+            || TcpStream::connect(address),
+            |patience| TcpStream::connect_timeout(&address, patience),
+        );
         match reached {
             Ok(stream) => return Ok(stream),
             Err(error) => trouble = error.to_string(),

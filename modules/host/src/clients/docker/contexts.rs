@@ -17,14 +17,24 @@ impl Host {
     /// Fails if the context does not exist, because a fallback would target the wrong engine.
     pub fn engine_of_context(&self, usual: Engine) -> Result<Engine, ModuleError> {
         let set = |name: &str| self.variable(name).filter(|value| !value.is_empty());
-        let Some(name) = set("DOCKER_CONTEXT").filter(|name| name != "default") else { return Ok(usual) };
-        let folder = set("DOCKER_CONFIG").map_or_else(|| self.expand_home("~/.docker"), PathBuf::from).join("contexts");
+        let Some(name) = set("DOCKER_CONTEXT").filter(|name| name != "default") else {
+            return Ok(usual);
+        };
+        let folder = set("DOCKER_CONFIG")
+            .map_or_else(|| self.expand_home("~/.docker"), PathBuf::from)
+            .join("contexts");
         let id = digest::hex("sha256", name.as_bytes()).unwrap_or_default();
         let file = folder.join("meta").join(&id).join("meta.json");
-        let told = std::fs::read(&file).ok().and_then(|bytes| serde_json::from_slice::<Json>(&bytes).ok()).unwrap_or_default();
+        let told = std::fs::read(&file)
+            .ok()
+            .and_then(|bytes| serde_json::from_slice::<Json>(&bytes).ok())
+            .unwrap_or_default();
         let docker = &told["Endpoints"]["docker"];
         let Some(address) = docker["Host"].as_str().filter(|address| !address.is_empty()) else {
-            let failure = Failure::new(format!("DOCKER_CONTEXT names {name:?}, and {} names no engine", file.display()));
+            let failure = Failure::new(format!(
+                "DOCKER_CONTEXT names {name:?}, and {} names no engine",
+                file.display()
+            ));
             return Err(failure
                 .hint("`docker context ls` shows those that there are; `docker_host` names an engine by its address")
                 .into());
@@ -38,7 +48,9 @@ impl Host {
             tls: usual.tls || unchecked || is_secured,
             validate_certs: usual.validate_certs || !unchecked && is_secured,
             ca_path: usual.ca_path.or_else(|| file("ca.pem")),
-            client_certificate: usual.client_certificate.or_else(|| file("cert.pem").map(|certificate| (certificate, file("key.pem")))),
+            client_certificate: usual
+                .client_certificate
+                .or_else(|| file("cert.pem").map(|certificate| (certificate, file("key.pem")))),
             ..usual
         })
     }

@@ -24,7 +24,8 @@ const MAX_RESPONSE_BYTES: usize = 1 << 30;
 /// The address and connection settings of a Docker Engine.
 #[derive(Debug, Clone)]
 pub struct Engine {
-    /// `unix:///path`; `tcp://`, `http://` or `https://` with host and port; or `ssh://` with user and host.
+    /// `unix:///path`; `tcp://`, `http://` or `https://` with host and port; or `ssh://` with user
+    /// and host.
     pub address: String,
     /// The API version to use, such as `1.41`. Defaults to the engine's own version.
     pub version: Option<String>,
@@ -67,7 +68,10 @@ impl Call {
     }
     /// Creates a `POST` request with a JSON body.
     pub fn post(path: impl Into<String>, body: &Json) -> Call {
-        Call { body: Some((body.to_string().into_bytes(), "application/json")), ..Call::new("POST", path) }
+        Call {
+            body: Some((body.to_string().into_bytes(), "application/json")),
+            ..Call::new("POST", path)
+        }
     }
 }
 
@@ -100,7 +104,9 @@ impl Answer {
         if self.status < 400 {
             return Ok(self);
         }
-        Err(Failure::new(format!("{doing}: {} {}", self.status, self.message())).with("status", i64::from(self.status)).into())
+        Err(Failure::new(format!("{doing}: {} {}", self.status, self.message()))
+            .with("status", i64::from(self.status))
+            .into())
     }
 }
 
@@ -120,7 +126,14 @@ impl Host {
             // The engine is not in a swarm, or is not a manager. Earlier tasks may change that.
             return Err(self.premature(Failure::new(answer.message())));
         }
-        Ok(Some(answer.require(&format!("the Docker Engine refuses {}", path.split('?').next().unwrap_or(path)))?.json()))
+        Ok(Some(
+            answer
+                .require(&format!(
+                    "the Docker Engine refuses {}",
+                    path.split('?').next().unwrap_or(path)
+                ))?
+                .json(),
+        ))
     }
 
     /// Sends a read-only request to the Docker Engine, in plans too, and returns the response
@@ -131,7 +144,11 @@ impl Host {
 
     /// Sends a modifying request to the Docker Engine, as part of a recorded change, and returns
     /// the response regardless of its status. In a plan, sends nothing and returns `None`.
-    pub fn tell_engine(&mut self, engine: &Engine, call: &Call) -> Result<Option<Answer>, ModuleError> {
+    pub fn tell_engine(
+        &mut self,
+        engine: &Engine,
+        call: &Call,
+    ) -> Result<Option<Answer>, ModuleError> {
         if !self.is_live() {
             return Ok(None);
         }
@@ -139,7 +156,8 @@ impl Host {
         self.call(engine, call).map(Some)
     }
 
-    /// Records a change and carries it out with `work`. A plan stores `becomes` in the overlay as the resource's state instead.
+    /// Records a change and carries it out with `work`. A plan stores `becomes` in the overlay as
+    /// the resource's state instead.
     pub fn make_so(
         &mut self,
         change: Change,
@@ -156,7 +174,8 @@ impl Host {
         Ok(())
     }
 
-    /// Stores `becomes` in the overlay as the planned state of a resource. Does nothing in an apply.
+    /// Stores `becomes` in the overlay as the planned state of a resource. Does nothing in an
+    /// apply.
     pub fn foresee(&mut self, kind: &str, name: &str, becomes: Value) {
         if !self.is_live() {
             self.overlay().set_state(kind, name, becomes);
@@ -169,7 +188,10 @@ impl Host {
         if self.is_live() {
             return Vec::new();
         }
-        self.overlay().states_of(kind).map(|(name, state)| (name.to_string(), state.clone())).collect()
+        self.overlay()
+            .states_of(kind)
+            .map(|(name, state)| (name.to_string(), state.clone()))
+            .collect()
     }
 
     /// Records a change whose effects cannot be predicted. The plan then assumes that it may have
@@ -181,8 +203,8 @@ impl Host {
         self.record(change);
     }
 
-    /// Sends a request to the engine. If that is unreachable, a plan simulates an engine that earlier tasks install, or may report the
-    /// result as unknown.
+    /// Sends a request to the engine. If that is unreachable, a plan simulates an engine that
+    /// earlier tasks install, or may report the result as unknown.
     fn call(&mut self, engine: &Engine, call: &Call) -> Result<Answer, ModuleError> {
         engine.answer(call, self.time_left()).or_else(|why| self.engine_to_come(engine, call).ok_or(why)).map_err(|why| {
             let failure =
@@ -193,8 +215,8 @@ impl Host {
 }
 
 impl Engine {
-    /// Sends a request, with the timeout capped by `time_left`, and returns the response. The error names the engine's address and the
-    /// cause.
+    /// Sends a request, with the timeout capped by `time_left`, and returns the response. The error
+    /// names the engine's address and the cause.
     fn answer(&self, call: &Call, time_left: Option<Duration>) -> Result<Answer, String> {
         let path = match &self.version {
             Some(version) => format!("/v{version}{}", call.path),
@@ -206,14 +228,21 @@ impl Engine {
             (false, left) => Some(left.map_or(own, |left| own.min(left))),
         };
         let shown = self.address.strip_prefix("unix://").unwrap_or(&self.address);
-        connection::open(self, patience).and_then(|stream| exchange(stream, &path, call)).map_err(|why| format!("{shown}: {why}"))
+        connection::open(self, patience)
+            .and_then(|stream| exchange(stream, &path, call))
+            .map_err(|why| format!("{shown}: {why}"))
     }
 }
 
 /// Sends a request and reads the whole response.
 fn exchange(mut stream: Box<dyn Connection>, path: &str, call: &Call) -> Result<Answer, String> {
-    let mut head = format!("{} {path} HTTP/1.1\r\nHost: docker\r\nUser-Agent: engine\r\n", call.method);
-    head += if call.stdin.is_some() { "Connection: Upgrade\r\nUpgrade: tcp\r\n" } else { "Connection: close\r\n" };
+    let mut head =
+        format!("{} {path} HTTP/1.1\r\nHost: docker\r\nUser-Agent: engine\r\n", call.method);
+    head += if call.stdin.is_some() {
+        "Connection: Upgrade\r\nUpgrade: tcp\r\n"
+    } else {
+        "Connection: close\r\n"
+    };
     let empty = (Vec::new(), "application/json");
     let body = call.body.as_ref().or((call.method == "POST").then_some(&empty));
     for (name, value) in &call.headers {
@@ -235,7 +264,12 @@ fn exchange(mut stream: Box<dyn Connection>, path: &str, call: &Call) -> Result<
     }
     match stream.take(MAX_RESPONSE_BYTES as u64).read_to_end(&mut raw) {
         Ok(_) => {}
-        Err(e) if matches!(e.kind(), std::io::ErrorKind::WouldBlock | std::io::ErrorKind::TimedOut) => {
+        Err(e)
+            if matches!(
+                e.kind(),
+                std::io::ErrorKind::WouldBlock | std::io::ErrorKind::TimedOut
+            ) =>
+        {
             return Err("it did not answer in time (see the argument `timeout`)".into());
         }
         Err(e) if raw.is_empty() => return Err(sent.err().unwrap_or(e).to_string()),
@@ -256,7 +290,8 @@ fn read_headers(stream: &mut dyn Connection, raw: &mut Vec<u8>) -> std::io::Resu
     Ok(())
 }
 
-/// Parses a raw HTTP response, skipping interim 1xx responses other than 101 and decoding a chunked body. Returns `None` if it is not HTTP.
+/// Parses a raw HTTP response, skipping interim 1xx responses other than 101 and decoding a chunked
+/// body. Returns `None` if it is not HTTP.
 fn parse(raw: &[u8]) -> Option<Answer> {
     let end = raw.windows(4).position(|w| w == b"\r\n\r\n")?;
     let head = String::from_utf8_lossy(&raw[..end]).into_owned();
@@ -268,10 +303,18 @@ fn parse(raw: &[u8]) -> Option<Answer> {
     if (100..200).contains(&status) && status != 101 {
         return parse(rest);
     }
-    let headers: Vec<(String, String)> =
-        lines.filter_map(|line| line.split_once(':')).map(|(name, value)| (name.to_lowercase(), value.trim().to_string())).collect();
-    let chunked = headers.iter().any(|(name, value)| name == "transfer-encoding" && value.eq_ignore_ascii_case("chunked"));
-    Some(Answer { status, headers, body: if chunked { decode_chunked(rest) } else { rest.to_vec() } })
+    let headers: Vec<(String, String)> = lines
+        .filter_map(|line| line.split_once(':'))
+        .map(|(name, value)| (name.to_lowercase(), value.trim().to_string()))
+        .collect();
+    let chunked = headers
+        .iter()
+        .any(|(name, value)| name == "transfer-encoding" && value.eq_ignore_ascii_case("chunked"));
+    Some(Answer {
+        status,
+        headers,
+        body: if chunked { decode_chunked(rest) } else { rest.to_vec() },
+    })
 }
 
 /// Decodes a body in chunked transfer encoding. For a truncated body, returns the part that was
@@ -280,7 +323,8 @@ fn decode_chunked(mut rest: &[u8]) -> Vec<u8> {
     let mut out = Vec::new();
     while let Some(end) = rest.windows(2).position(|w| w == b"\r\n") {
         let size = String::from_utf8_lossy(&rest[..end]);
-        let size = usize::from_str_radix(size.split(';').next().unwrap_or_default().trim(), 16).unwrap_or(0);
+        let size = usize::from_str_radix(size.split(';').next().unwrap_or_default().trim(), 16)
+            .unwrap_or(0);
         let from = end + 2;
         if size == 0 || rest.len() < from + size {
             out.extend_from_slice(&rest[from..rest.len().min(from + size)]);
@@ -295,7 +339,9 @@ fn decode_chunked(mut rest: &[u8]) -> Vec<u8> {
 /// Percent-encodes text for a URL's path segment or query value.
 pub fn escaped(text: &str) -> String {
     let plain = |b: u8| b.is_ascii_alphanumeric() || b"-_.~".contains(&b);
-    text.bytes().map(|b| if plain(b) { char::from(b).to_string() } else { format!("%{b:02X}") }).collect()
+    text.bytes()
+        .map(|b| if plain(b) { char::from(b).to_string() } else { format!("%{b:02X}") })
+        .collect()
 }
 
 /// Splits a container's multiplexed output into stdout and stderr.
@@ -320,11 +366,16 @@ mod tests {
 
     #[test]
     fn answers_as_they_come() {
-        let plain = parse(b"HTTP/1.1 409 Conflict\r\nContent-Length: 17\r\n\r\n{\"message\":\"no\"}").unwrap();
+        let plain =
+            parse(b"HTTP/1.1 409 Conflict\r\nContent-Length: 17\r\n\r\n{\"message\":\"no\"}")
+                .unwrap();
         assert_eq!((plain.status, plain.message().as_str()), (409, "no"));
         let chunked = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\n[1,2\r\n1\r\n]\r\n0\r\n\r\n";
         assert_eq!(parse(chunked).unwrap().json(), serde_json::json!([1, 2]));
-        assert_eq!(parse(b"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 204 No Content\r\n\r\n").unwrap().status, 204);
+        assert_eq!(
+            parse(b"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 204 No Content\r\n\r\n").unwrap().status,
+            204
+        );
         assert!(parse(b"garbage").is_none());
     }
 

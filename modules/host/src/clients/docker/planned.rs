@@ -14,7 +14,10 @@ impl Host {
     /// In a plan, simulates the response of an empty local engine to a `GET`, if an earlier task
     /// may install Docker on a host that has never had it. Otherwise returns `None`.
     pub(super) fn engine_to_come(&mut self, engine: &Engine, call: &Call) -> Option<Answer> {
-        let is_own = engine.address.strip_prefix("unix://").is_some_and(|socket| socket.ends_with("/run/docker.sock"));
+        let is_own = engine
+            .address
+            .strip_prefix("unix://")
+            .is_some_and(|socket| socket.ends_with("/run/docker.sock"));
         let is_new = !self.has_program("dockerd") && !Path::new(DATA_DIRECTORY).exists();
         if self.is_live() || call.method != "GET" || !is_own || !is_new {
             return None;
@@ -35,10 +38,16 @@ fn empty_engine_response(path: &str) -> Answer {
         "/networks" => json!(networks),
         "/info" => json!({"Swarm": {"LocalNodeState": "inactive"}}),
         "/version" => json!({}),
-        _ if ["/swarm", "/nodes", "/services", "/secrets", "/configs", "/tasks"].iter().any(|start| path.starts_with(start)) => {
+        _ if ["/swarm", "/nodes", "/services", "/secrets", "/configs", "/tasks"]
+            .iter()
+            .any(|start| path.starts_with(start)) =>
+        {
             return error_response(503, "This node is not a swarm manager");
         }
-        _ => match networks.into_iter().find(|network| path.strip_prefix("/networks/") == network["Name"].as_str()) {
+        _ => match networks
+            .into_iter()
+            .find(|network| path.strip_prefix("/networks/") == network["Name"].as_str())
+        {
             Some(network) => network,
             None => return error_response(404, "there is nothing yet"),
         },
@@ -47,7 +56,11 @@ fn empty_engine_response(path: &str) -> Answer {
 }
 
 fn error_response(status: u16, message: &str) -> Answer {
-    Answer { status, body: Json::from_iter([("message", message)]).to_string().into_bytes(), ..Answer::default() }
+    Answer {
+        status,
+        body: Json::from_iter([("message", message)]).to_string().into_bytes(),
+        ..Answer::default()
+    }
 }
 
 #[cfg(test)]
@@ -59,6 +72,12 @@ mod tests {
         assert_eq!(empty_engine_response("/containers/web/json").status, 404);
         assert_eq!(empty_engine_response("/networks/bridge").json()["Driver"], "bridge");
         assert_eq!(empty_engine_response("/networks/web").message(), "there is nothing yet");
-        assert_eq!((empty_engine_response("/services").status, empty_engine_response("/containers/json").json()), (503, json!([])));
+        assert_eq!(
+            (
+                empty_engine_response("/services").status,
+                empty_engine_response("/containers/json").json()
+            ),
+            (503, json!([]))
+        );
     }
 }

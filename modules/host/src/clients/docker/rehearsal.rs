@@ -32,16 +32,25 @@ impl Host {
     ///
     /// # Errors
     /// Fails if the command cannot be run.
-    pub fn rehearse(&mut self, engine: &Engine, program: impl FnOnce(&str) -> Command) -> Result<(Output, Vec<Wish>), ModuleError> {
+    pub fn rehearse(
+        &mut self,
+        engine: &Engine,
+        program: impl FnOnce(&str) -> Command,
+    ) -> Result<(Output, Vec<Wish>), ModuleError> {
         let folder = PrivateFolder::new()?;
         let socket = folder.path().join("docker.sock");
-        let listener = UnixListener::bind(&socket).map_err(|e| ModuleError::failed(format!("cannot make {}: {e}", socket.display())))?;
+        let listener = UnixListener::bind(&socket)
+            .map_err(|e| ModuleError::failed(format!("cannot make {}: {e}", socket.display())))?;
         // TLS applies only between the proxy and the engine. The CLI puts the API version in its
         // own request paths.
         let mut command = program(&format!("unix://{}", socket.display()));
-        command.environment.extend(["DOCKER_TLS", "DOCKER_TLS_VERIFY", "DOCKER_CERT_PATH"].map(|name| (name.to_string(), String::new())));
+        command.environment.extend(
+            ["DOCKER_TLS", "DOCKER_TLS_VERIFY", "DOCKER_CERT_PATH"]
+                .map(|name| (name.to_string(), String::new())),
+        );
         let engine = Engine { version: None, ..engine.clone() };
-        let to_be = self.remembered("swarm", "swarm").is_some_and(|state| state.as_str() == Some("active"));
+        let to_be =
+            self.remembered("swarm", "swarm").is_some_and(|state| state.as_str() == Some("active"));
         let over = AtomicBool::new(false);
         std::thread::scope(|scope| {
             let stage = scope.spawn(|| serve_proxy(&listener, &engine, to_be, &over));
@@ -49,15 +58,22 @@ impl Host {
             over.store(true, Ordering::SeqCst);
             // Wake the proxy thread, which is blocked waiting for the next connection.
             let _ = UnixStream::connect(&socket);
-            let wishes = stage.join().map_err(|_| ModuleError::failed("the stand-in for the Docker Engine broke off"))?;
+            let wishes = stage
+                .join()
+                .map_err(|_| ModuleError::failed("the stand-in for the Docker Engine broke off"))?;
             Ok((output?, wishes))
         })
     }
 }
 
-/// Serves the proxy's connections until `over` is set, and returns the intercepted modifying requests. `to_be` means that the plan puts the
-/// engine into a swarm.
-fn serve_proxy(listener: &UnixListener, engine: &Engine, to_be: bool, over: &AtomicBool) -> Vec<Wish> {
+/// Serves the proxy's connections until `over` is set, and returns the intercepted modifying
+/// requests. `to_be` means that the plan puts the engine into a swarm.
+fn serve_proxy(
+    listener: &UnixListener,
+    engine: &Engine,
+    to_be: bool,
+    over: &AtomicBool,
+) -> Vec<Wish> {
     let mut wishes = Vec::new();
     for stream in listener.incoming() {
         if over.load(Ordering::SeqCst) {
@@ -71,7 +87,12 @@ fn serve_proxy(listener: &UnixListener, engine: &Engine, to_be: bool, over: &Ato
 
 /// Handles one HTTP request: forwards `GET` and `HEAD` to the engine, and adds any other request to
 /// `wishes` and fakes its success.
-fn handle_request(mut stream: UnixStream, engine: &Engine, to_be: bool, wishes: &mut Vec<Wish>) -> std::io::Result<()> {
+fn handle_request(
+    mut stream: UnixStream,
+    engine: &Engine,
+    to_be: bool,
+    wishes: &mut Vec<Wish>,
+) -> std::io::Result<()> {
     stream.set_read_timeout(Some(READ_TIMEOUT))?;
     let mut reader = BufReader::new(stream.try_clone()?);
     let mut line = String::new();
@@ -84,8 +105,13 @@ fn handle_request(mut stream: UnixStream, engine: &Engine, to_be: bool, wishes: 
         if reader.read_line(&mut header)? == 0 || header.trim().is_empty() {
             break;
         }
-        if let Some((name, value)) = header.split_once(':').filter(|(name, _)| name.eq_ignore_ascii_case("content-length")) {
-            length = value.trim().parse().map_err(|_| std::io::Error::other(format!("{name} is no number")))?;
+        if let Some((name, value)) =
+            header.split_once(':').filter(|(name, _)| name.eq_ignore_ascii_case("content-length"))
+        {
+            length = value
+                .trim()
+                .parse()
+                .map_err(|_| std::io::Error::other(format!("{name} is no number")))?;
         }
     }
     let mut body = Vec::new();
@@ -104,7 +130,11 @@ fn handle_request(mut stream: UnixStream, engine: &Engine, to_be: bool, wishes: 
             answer
         }
     };
-    let mut head = format!("HTTP/1.1 {} Answer\r\nConnection: close\r\nContent-Length: {}\r\n", answer.status, answer.body.len());
+    let mut head = format!(
+        "HTTP/1.1 {} Answer\r\nConnection: close\r\nContent-Length: {}\r\n",
+        answer.status,
+        answer.body.len()
+    );
     for (name, value) in &answer.headers {
         if !matches!(name.as_str(), "connection" | "content-length" | "transfer-encoding") {
             head += &format!("{name}: {value}\r\n");
@@ -116,22 +146,41 @@ fn handle_request(mut stream: UnixStream, engine: &Engine, to_be: bool, wishes: 
 
 /// Strips the API version prefix from a path.
 fn strip_api_version(path: &str) -> &str {
-    let rest = path.strip_prefix("/v").and_then(|rest| rest.find('/').map(|at| (&rest[..at], &rest[at..])));
-    rest.filter(|(version, _)| version.starts_with(|c: char| c.is_ascii_digit())).map_or(path, |(_, rest)| rest)
+    let rest = path
+        .strip_prefix("/v")
+        .and_then(|rest| rest.find('/').map(|at| (&rest[..at], &rest[at..])));
+    rest.filter(|(version, _)| version.starts_with(|c: char| c.is_ascii_digit()))
+        .map_or(path, |(_, rest)| rest)
 }
 
 /// Forwards a read-only request to the engine, and adds the objects that `wishes` would have
 /// created to list responses. If `to_be` is true, responds as the manager of an empty swarm.
-fn forward_query(engine: &Engine, to_be: bool, method: &'static str, path: &str, wishes: &[Wish]) -> Answer {
+fn forward_query(
+    engine: &Engine,
+    to_be: bool,
+    method: &'static str,
+    path: &str,
+    wishes: &[Wish],
+) -> Answer {
     let mut answer = match engine.answer(&Call::new(method, path), None) {
         Ok(answer) => answer,
-        Err(why) => return Answer { status: 502, body: json!({"message": why}).to_string().into_bytes(), ..Answer::default() },
+        Err(why) => {
+            return Answer {
+                status: 502,
+                body: json!({"message": why}).to_string().into_bytes(),
+                ..Answer::default()
+            };
+        }
     };
     let place = strip_api_version(path).split('?').next().unwrap_or_default();
     let list = matches!(place, "/secrets" | "/configs" | "/networks" | "/services");
     if to_be && answer.status == 503 {
         answer.status = if list { 200 } else { 404 };
-        answer.body = if list { b"[]".to_vec() } else { json!({"message": format!("{place} not found")}).to_string().into_bytes() };
+        answer.body = if list {
+            b"[]".to_vec()
+        } else {
+            json!({"message": format!("{place} not found")}).to_string().into_bytes()
+        };
     }
     let mut json = answer.json();
     if to_be && place == "/info" {
@@ -154,7 +203,11 @@ fn forward_query(engine: &Engine, to_be: bool, method: &'static str, path: &str,
 /// Returns the response that the engine would give if it had carried out the intercepted request.
 fn fake_success(wish: &Wish) -> Answer {
     let made = wish.path.ends_with("/create");
-    let body = if made { json!({"ID": placeholder_id(wish), "Id": placeholder_id(wish)}) } else { json!({}) };
+    let body = if made {
+        json!({"ID": placeholder_id(wish), "Id": placeholder_id(wish)})
+    } else {
+        json!({})
+    };
     let headers = vec![("content-type".to_string(), "application/json".to_string())];
     Answer { status: if made { 201 } else { 200 }, headers, body: body.to_string().into_bytes() }
 }
@@ -170,7 +223,11 @@ mod tests {
 
     #[test]
     fn paths_without_versions() {
-        for (path, expected) in [("/v1.41/services/create", "/services/create"), ("/_ping", "/_ping"), ("/volumes/x", "/volumes/x")] {
+        for (path, expected) in [
+            ("/v1.41/services/create", "/services/create"),
+            ("/_ping", "/_ping"),
+            ("/volumes/x", "/volumes/x"),
+        ] {
             assert_eq!(strip_api_version(path), expected);
         }
     }

@@ -6,21 +6,34 @@ use std::io::Read;
 
 /// Returns the `Authorization` value for Basic authentication.
 pub(super) fn basic(user: &str, password: &str) -> String {
-    format!("Basic {}", base64::engine::general_purpose::STANDARD.encode(format!("{user}:{password}")))
+    format!(
+        "Basic {}",
+        base64::engine::general_purpose::STANDARD.encode(format!("{user}:{password}"))
+    )
 }
 
 /// Returns an `Authorization` value that satisfies one of the `WWW-Authenticate` challenges, or
 /// `None` if none is supported. Prefers Digest, because it does not reveal the password.
-pub(super) fn answer(challenges: &[&str], login: (&str, &str), method: &str, target: &str) -> Option<String> {
+pub(super) fn answer(
+    challenges: &[&str],
+    login: (&str, &str),
+    method: &str,
+    target: &str,
+) -> Option<String> {
     let of = |scheme: &'static str| {
-        let begins = move |challenge: &&&str| challenge.get(..scheme.len()).is_some_and(|begin| begin.eq_ignore_ascii_case(scheme));
+        let begins = move |challenge: &&&str| {
+            challenge.get(..scheme.len()).is_some_and(|begin| begin.eq_ignore_ascii_case(scheme))
+        };
         challenges.iter().filter(begins).map(move |challenge| &challenge[scheme.len()..])
     };
-    let proof = of("Digest ").find_map(|parameters| proof(&parse_challenge(parameters), login, method, target, &nonce()));
+    let proof = of("Digest ").find_map(|parameters| {
+        proof(&parse_challenge(parameters), login, method, target, &nonce())
+    });
     proof.or_else(|| of("Basic").next().map(|_| basic(login.0, login.1)))
 }
 
-/// Parses a challenge's comma-separated `name=value` and `name="value"` parameters, with names in lower case.
+/// Parses a challenge's comma-separated `name=value` and `name="value"` parameters, with names in
+/// lower case.
 fn parse_challenge(text: &str) -> Vec<(String, String)> {
     let mut found = Vec::new();
     let mut rest = text;
@@ -29,7 +42,10 @@ fn parse_challenge(text: &str) -> Vec<(String, String)> {
             Some(quoted) => quoted.split_once('"').unwrap_or((quoted, "")),
             None => after.split_at(after.find(',').unwrap_or(after.len())),
         };
-        found.push((name.trim_matches([',', ' ', '\t']).to_ascii_lowercase(), value.trim().to_owned()));
+        found.push((
+            name.trim_matches([',', ' ', '\t']).to_ascii_lowercase(),
+            value.trim().to_owned(),
+        ));
         rest = after;
     }
     found
@@ -37,8 +53,15 @@ fn parse_challenge(text: &str) -> Vec<(String, String)> {
 
 /// Computes the Digest `Authorization` value for a challenge. Returns `None` if the challenge lacks
 /// a nonce, or requires an unsupported algorithm or `qop`.
-fn proof(challenge: &[(String, String)], (user, password): (&str, &str), method: &str, target: &str, cnonce: &str) -> Option<String> {
-    let given = |name: &str| challenge.iter().find(|(n, _)| n == name).map(|(_, value)| value.as_str());
+fn proof(
+    challenge: &[(String, String)],
+    (user, password): (&str, &str),
+    method: &str,
+    target: &str,
+    cnonce: &str,
+) -> Option<String> {
+    let given =
+        |name: &str| challenge.iter().find(|(n, _)| n == name).map(|(_, value)| value.as_str());
     let (realm, nonce) = (given("realm").unwrap_or_default(), given("nonce")?);
     let named = given("algorithm").unwrap_or("MD5");
     let session = named.to_ascii_lowercase().ends_with("-sess");
@@ -49,7 +72,8 @@ fn proof(challenge: &[(String, String)], (user, password): (&str, &str), method:
     };
     let digest = |text: String| digest::hex(hash, text.as_bytes());
     // `auth-int` (body integrity) is unsupported; no known server offers it as the only option.
-    let qop = given("qop").map(|all| all.split(',').any(|one| one.trim().eq_ignore_ascii_case("auth")));
+    let qop =
+        given("qop").map(|all| all.split(',').any(|one| one.trim().eq_ignore_ascii_case("auth")));
     if qop == Some(false) {
         return None;
     }
@@ -97,22 +121,35 @@ mod tests {
         let challenge = "realm=\"http-auth@example.org\", qop=\"auth, auth-int\", algorithm=ALGORITHM, \
                          nonce=\"7ypf/xlj9XXwfDPEoM4URrv/xwf94BcCAzFZH4GiTo0v\", opaque=\"FQhe/qaU925kfnzjCev0ciny7QMkPqMAFRtzCUYo5tdS\"";
         let cnonce = "f2/wE4q74E6zIJEtWaHKaf5wv/H5QzzpXusqGemxURZJ";
-        for (algorithm, response) in
-            [("MD5", "8ca523f5e9506fed4657c9700eebdbec"), ("SHA-256", "753927fa0e85d155564e2e272a28d1802ca10daf4496794697cf8db5856cb6c1")]
-        {
+        for (algorithm, response) in [
+            ("MD5", "8ca523f5e9506fed4657c9700eebdbec"),
+            ("SHA-256", "753927fa0e85d155564e2e272a28d1802ca10daf4496794697cf8db5856cb6c1"),
+        ] {
             let challenge = parse_challenge(&challenge.replace("ALGORITHM", algorithm));
-            let line = proof(&challenge, ("Mufasa", "Circle of Life"), "GET", "/dir/index.html", cnonce).unwrap();
+            let line =
+                proof(&challenge, ("Mufasa", "Circle of Life"), "GET", "/dir/index.html", cnonce)
+                    .unwrap();
             assert!(line.contains(&format!("response=\"{response}\"")), "{line}");
-            assert!(line.contains("nc=00000001") && line.contains("opaque=\"FQhe/qaU925kfnzjCev0ciny7QMkPqMAFRtzCUYo5tdS\""), "{line}");
+            assert!(
+                line.contains("nc=00000001")
+                    && line.contains("opaque=\"FQhe/qaU925kfnzjCev0ciny7QMkPqMAFRtzCUYo5tdS\""),
+                "{line}"
+            );
         }
     }
 
     #[test]
     fn the_best_challenge_that_can_be_met_is() {
         let login = ("me", "secret");
-        let asked = |challenges: &[&str]| answer(challenges, login, "GET", "/").map(|line| line.split(' ').next().unwrap().to_owned());
+        let asked = |challenges: &[&str]| {
+            answer(challenges, login, "GET", "/")
+                .map(|line| line.split(' ').next().unwrap().to_owned())
+        };
         assert_eq!(asked(&["Basic realm=\"x\"", "Digest nonce=\"1\""]).as_deref(), Some("Digest"));
-        assert_eq!(asked(&["basic realm=\"x\"", "Digest nonce=\"1\", algorithm=SHA-512-256"]).as_deref(), Some("Basic"));
+        assert_eq!(
+            asked(&["basic realm=\"x\"", "Digest nonce=\"1\", algorithm=SHA-512-256"]).as_deref(),
+            Some("Basic")
+        );
         assert_eq!(asked(&["Negotiate", "Bearer realm=\"x\""]), None);
         assert_eq!(basic("Aladdin", "open sesame"), "Basic QWxhZGRpbjpvcGVuIHNlc2FtZQ==");
     }

@@ -45,7 +45,10 @@ pub(super) struct Purpose {
 impl Purpose {
     pub(super) fn of(request: &Request, uri: &Uri, proxy: Option<&ureq::Proxy>) -> Purpose {
         Purpose {
-            place: (uri.scheme_str().map(str::to_owned), uri.authority().map(|it| it.as_str().to_owned())),
+            place: (
+                uri.scheme_str().map(str::to_owned),
+                uri.authority().map(|it| it.as_str().to_owned()),
+            ),
             proxy: proxy.cloned(),
             validate_certs: request.validate_certs,
             ca_path: request.ca_path.clone(),
@@ -59,7 +62,8 @@ impl Purpose {
 }
 
 impl Connections {
-    /// Removes and returns an idle connection with the same server and settings from the pool, if there is one.
+    /// Removes and returns an idle connection with the same server and settings from the pool, if
+    /// there is one.
     pub(super) fn take(&self, purpose: &Purpose) -> Option<Line> {
         let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
         let place = idle.iter().rposition(|(known, _)| known == purpose)?;
@@ -83,8 +87,8 @@ pub(super) struct Line {
 }
 
 impl Line {
-    /// Creates an HTTP client with the request's TLS settings and the proxy. `whole` is the URL prefix for the request line of plain HTTP
-    /// through a proxy.
+    /// Creates an HTTP client with the request's TLS settings and the proxy. `whole` is the URL
+    /// prefix for the request line of plain HTTP through a proxy.
     pub(super) fn new(request: &Request, proxy: Option<ureq::Proxy>, whole: Whole) -> Line {
         let config = ureq::Agent::config_builder()
             .http_status_as_error(false)
@@ -93,14 +97,24 @@ impl Line {
             .user_agent(request.agent.as_str())
             .proxy(proxy)
             .build();
-        let connector = ().chain(ConnectProxyConnector::default()).chain(TcpConnector::default()).chain(tls::Secure::of(request));
+        let connector =
+            ().chain(ConnectProxyConnector::default())
+                .chain(TcpConnector::default())
+                .chain(tls::Secure::of(request));
         let phrase = Phrase::within(request.patience);
         let connector = connector.chain(phrase.clone()).chain(whole);
-        Line { agent: ureq::Agent::with_parts(config, connector, DefaultResolver::default()), phrase }
+        Line {
+            agent: ureq::Agent::with_parts(config, connector, DefaultResolver::default()),
+            phrase,
+        }
     }
 
     /// Sends `built` with the body and timeouts of `request`.
-    fn ask(&self, request: &Request, built: HttpRequest<()>) -> Result<Response<Body>, ureq::Error> {
+    fn ask(
+        &self,
+        request: &Request,
+        built: HttpRequest<()>,
+    ) -> Result<Response<Body>, ureq::Error> {
         self.phrase.forget();
         let (all, connect) = (Some(request.timeout), Some(request.patience.min(request.timeout)));
         match &request.body {
@@ -108,13 +122,19 @@ impl Line {
                 let built = self.agent.configure_request(built.map(|()| body.as_slice()));
                 self.agent.run(built.timeout_global(all).timeout_connect(connect).build())
             }
-            None => self.agent.run(self.agent.configure_request(built).timeout_global(all).timeout_connect(connect).build()),
+            None => self.agent.run(
+                self.agent
+                    .configure_request(built)
+                    .timeout_global(all)
+                    .timeout_connect(connect)
+                    .build(),
+            ),
         }
     }
 }
 
-/// Sends a request over a pooled connection if there is one, and over a `new` one if there is none or it fails other than by timeout.
-/// Returns the connection with the response.
+/// Sends a request over a pooled connection if there is one, and over a `new` one if there is none
+/// or it fails other than by timeout. Returns the connection with the response.
 pub(super) fn answer(
     request: &Request,
     built: &HttpRequest<()>,
@@ -153,10 +173,17 @@ mod tests {
                 *counted.lock().unwrap() += 1;
                 let mut lines = BufReader::new(stream.try_clone().unwrap()).lines();
                 for number in 0..most {
-                    if lines.by_ref().map_while(Result::ok).take_while(|line| !line.is_empty()).count() == 0 {
+                    if lines
+                        .by_ref()
+                        .map_while(Result::ok)
+                        .take_while(|line| !line.is_empty())
+                        .count()
+                        == 0
+                    {
                         break;
                     }
-                    write!(stream, "HTTP/1.1 200 Answer {number}\r\nContent-Length: 2\r\n\r\nok").unwrap();
+                    write!(stream, "HTTP/1.1 200 Answer {number}\r\nContent-Length: 2\r\n\r\nok")
+                        .unwrap();
                 }
             }
         });
@@ -171,11 +198,17 @@ mod tests {
             let request = Request { use_proxy: false, connections, ..Request::get(&url) };
             for number in 0..20 {
                 let answer = ask(&request).unwrap();
-                assert_eq!((answer.reason, &answer.body[..]), (format!("Answer {}", number % most), &b"ok"[..]));
+                assert_eq!(
+                    (answer.reason, &answer.body[..]),
+                    (format!("Answer {}", number % most), &b"ok"[..])
+                );
             }
             assert_eq!(*connected.lock().unwrap(), wanted);
             let other = Request { server_name: Some("other".into()), ..request.clone() };
-            assert!(Purpose::of(&other, &url.parse().unwrap(), None) != Purpose::of(&request, &url.parse().unwrap(), None));
+            assert!(
+                Purpose::of(&other, &url.parse().unwrap(), None)
+                    != Purpose::of(&request, &url.parse().unwrap(), None)
+            );
         }
     }
 }

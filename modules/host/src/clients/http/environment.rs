@@ -4,9 +4,11 @@ use super::Request;
 use std::path::{Path, PathBuf};
 use ureq::http::Uri;
 
-/// Returns an environment variable from the request, else from this process. An empty value gives `None`.
+/// Returns an environment variable from the request, else from this process. An empty value gives
+/// `None`.
 fn variable(request: &Request, name: &str) -> Option<String> {
-    let given = request.environment.iter().rev().find(|(n, _)| n == name).map(|(_, value)| value.clone());
+    let given =
+        request.environment.iter().rev().find(|(n, _)| n == name).map(|(_, value)| value.clone());
     given.or_else(|| std::env::var(name).ok()).filter(|value| !value.is_empty())
 }
 
@@ -18,16 +20,23 @@ pub(super) fn proxy(request: &Request, uri: &Uri) -> Result<Option<ureq::Proxy>,
     let Some(given) = &request.proxy else {
         return Ok(if request.use_proxy { proxy_from_environment(request, uri) } else { None });
     };
-    let proxy = ureq::Proxy::new(given).ok().filter(|proxy| proxy.protocol() == ureq::ProxyProtocol::Http);
-    proxy.map(Some).ok_or_else(|| format!("{} is not the address of a proxy that speaks HTTP", super::without_password(given)))
+    let proxy =
+        ureq::Proxy::new(given).ok().filter(|proxy| proxy.protocol() == ureq::ProxyProtocol::Http);
+    proxy.map(Some).ok_or_else(|| {
+        format!("{} is not the address of a proxy that speaks HTTP", super::without_password(given))
+    })
 }
 
 /// Returns the environment's proxy for the URL's scheme, unless `no_proxy` matches its host.
 fn proxy_from_environment(request: &Request, uri: &Uri) -> Option<ureq::Proxy> {
-    let either = |name: &str| variable(request, &name.to_lowercase()).or_else(|| variable(request, &name.to_uppercase()));
-    let address = either(&format!("{}_proxy", uri.scheme_str()?)).or_else(|| either("all_proxy"))?;
+    let either = |name: &str| {
+        variable(request, &name.to_lowercase()).or_else(|| variable(request, &name.to_uppercase()))
+    };
+    let address =
+        either(&format!("{}_proxy", uri.scheme_str()?)).or_else(|| either("all_proxy"))?;
     let port = uri.port_u16().unwrap_or(if uri.scheme_str() == Some("https") { 443 } else { 80 });
-    let is_spared = either("no_proxy").is_some_and(|list| spares(&list, uri.host().unwrap_or_default(), port));
+    let is_spared =
+        either("no_proxy").is_some_and(|list| spares(&list, uri.host().unwrap_or_default(), port));
     if is_spared { None } else { ureq::Proxy::new(&address).ok() }
 }
 
@@ -37,10 +46,14 @@ pub fn spares(list: &str, host: &str, port: u16) -> bool {
     let host = bare(host);
     let names = |entry: &str| {
         // `host:8080` and `[::1]:8080` match only that port. `::1` has no port.
-        let parts = entry.rsplit_once(':').filter(|(name, _)| !name.contains(':') || name.ends_with(']'));
-        let (name, only) = parts.and_then(|(name, port)| Some((name, Some(port.parse::<u16>().ok()?)))).unwrap_or((entry, None));
+        let parts =
+            entry.rsplit_once(':').filter(|(name, _)| !name.contains(':') || name.ends_with(']'));
+        let (name, only) = parts
+            .and_then(|(name, port)| Some((name, Some(port.parse::<u16>().ok()?))))
+            .unwrap_or((entry, None));
         let name = bare(name.trim_start_matches('*').trim_start_matches('.'));
-        only.is_none_or(|only| only == port) && (name.is_empty() || host == name || host.ends_with(&format!(".{name}")))
+        only.is_none_or(|only| only == port)
+            && (name.is_empty() || host == name || host.ends_with(&format!(".{name}")))
     };
     list.split(',').map(str::trim).filter(|entry| !entry.is_empty()).any(names)
 }
@@ -51,7 +64,8 @@ pub(super) fn netrc(request: &Request) -> Option<(String, String)> {
         return None;
     }
     let path = variable(request, "NETRC").map(PathBuf::from);
-    let path = path.or_else(|| variable(request, "HOME").map(|home| Path::new(&home).join(".netrc")))?;
+    let path =
+        path.or_else(|| variable(request, "HOME").map(|home| Path::new(&home).join(".netrc")))?;
     let text = std::fs::read_to_string(path).ok()?;
     let uri: Uri = request.url.parse().ok()?;
     login_for(&text, uri.host()?)
@@ -59,8 +73,12 @@ pub(super) fn netrc(request: &Request) -> Option<(String, String)> {
 
 /// Returns the credentials of the host's `machine` entry, or else those of the `default` entry.
 fn login_for(text: &str, host: &str) -> Option<(String, String)> {
-    let mut words = text.lines().filter(|line| !line.trim_start().starts_with('#')).flat_map(str::split_whitespace);
-    let (mut found, mut user, mut password): (bool, Option<String>, Option<String>) = (false, None, None);
+    let mut words = text
+        .lines()
+        .filter(|line| !line.trim_start().starts_with('#'))
+        .flat_map(str::split_whitespace);
+    let (mut found, mut user, mut password): (bool, Option<String>, Option<String>) =
+        (false, None, None);
     while let Some(word) = words.next() {
         match word {
             "machine" | "default" => {
@@ -88,7 +106,8 @@ mod tests {
     #[test]
     fn logins_of_machines() {
         let text = "# mine\nmachine a.example login ann password x\nmachine b.example\n  login bob\n  account q\n  password y\ndefault login any password z\n";
-        let login = |host: &str| login_for(text, host).map(|(user, password)| format!("{user}:{password}"));
+        let login =
+            |host: &str| login_for(text, host).map(|(user, password)| format!("{user}:{password}"));
         assert_eq!(login("a.example").as_deref(), Some("ann:x"));
         assert_eq!(login("b.example").as_deref(), Some("bob:y"));
         assert_eq!(login("c.example").as_deref(), Some("any:z"));
@@ -99,23 +118,44 @@ mod tests {
     #[test]
     fn proxies_of_the_task_come_first() {
         let asks = |url: &str, pairs: &[(&str, &str)]| {
-            let environment = pairs.iter().map(|(n, v)| ((*n).to_owned(), (*v).to_owned())).collect();
-            proxy(&Request { environment, ..Request::get(url) }, &url.parse().unwrap()).unwrap().map(|proxy| proxy.host().to_owned())
+            let environment =
+                pairs.iter().map(|(n, v)| ((*n).to_owned(), (*v).to_owned())).collect();
+            proxy(&Request { environment, ..Request::get(url) }, &url.parse().unwrap())
+                .unwrap()
+                .map(|proxy| proxy.host().to_owned())
         };
-        let given = [("http_proxy", "http://p.example:1"), ("HTTPS_PROXY", "http://s.example:1"), ("no_proxy", "in.example, .lan")];
+        let given = [
+            ("http_proxy", "http://p.example:1"),
+            ("HTTPS_PROXY", "http://s.example:1"),
+            ("no_proxy", "in.example, .lan"),
+        ];
         assert_eq!(asks("http://h.example/", &given).as_deref(), Some("p.example"));
         assert_eq!(asks("https://h.example/", &given).as_deref(), Some("s.example"));
         assert_eq!(asks("http://a.in.example/", &given), None);
         assert_eq!(asks("http://a.lan/", &given), None);
         assert_eq!(asks("http://h.example/", &[given[0], ("no_proxy", "*")]), None);
         let own = |address: &str| {
-            let request = Request { proxy: Some(address.into()), use_proxy: false, ..Request::get("http://h.example/") };
-            proxy(&request, &request.url.parse().unwrap()).map(|proxy| proxy.unwrap().host().to_owned())
+            let request = Request {
+                proxy: Some(address.into()),
+                use_proxy: false,
+                ..Request::get("http://h.example/")
+            };
+            proxy(&request, &request.url.parse().unwrap())
+                .map(|proxy| proxy.unwrap().host().to_owned())
         };
         assert_eq!(own("http://q.example:1").as_deref(), Ok("q.example"));
-        assert_eq!(own("socks5://me:pw@q.example:1").unwrap_err(), "socks5://q.example:1 is not the address of a proxy that speaks HTTP");
+        assert_eq!(
+            own("socks5://me:pw@q.example:1").unwrap_err(),
+            "socks5://q.example:1 is not the address of a proxy that speaks HTTP"
+        );
         let ports = [given[0], ("no_proxy", "h.example:8080,.lan:81,[::1]:82,::2")];
-        for url in ["http://h.example:8080/", "http://a.lan:81/", "http://[::1]:82/", "http://[::2]/", "http://H.Example:8080/"] {
+        for url in [
+            "http://h.example:8080/",
+            "http://a.lan:81/",
+            "http://[::1]:82/",
+            "http://[::2]/",
+            "http://H.Example:8080/",
+        ] {
             assert_eq!(asks(url, &ports), None, "{url}");
         }
         for url in ["http://h.example/", "http://a.lan/", "http://[::1]/"] {

@@ -19,8 +19,8 @@ pub(super) struct Proxied {
 }
 
 impl Proxied {
-    /// Rewrites a request for an `http://` URL so that it goes to an HTTP(S) proxy without a tunnel. Returns `None` for other URLs and
-    /// proxies.
+    /// Rewrites a request for an `http://` URL so that it goes to an HTTP(S) proxy without a
+    /// tunnel. Returns `None` for other URLs and proxies.
     pub(super) fn of(uri: &Uri, proxy: &ureq::Proxy) -> Option<Proxied> {
         let scheme = match proxy.protocol() {
             ureq::ProxyProtocol::Http => "http",
@@ -29,10 +29,15 @@ impl Proxied {
         };
         let authority = uri.authority().filter(|_| uri.scheme_str() == Some("http"))?.as_str();
         let path = uri.path_and_query().map_or("/", |path| path.as_str());
-        let login = proxy.username().map(|user| authentication::basic(user, proxy.password().unwrap_or_default()));
+        let login = proxy
+            .username()
+            .map(|user| authentication::basic(user, proxy.password().unwrap_or_default()));
         Some(Proxied {
             uri: format!("{scheme}://{}:{}{path}", proxy.host(), proxy.port()).parse().ok()?,
-            headers: [("Host", authority.to_owned())].into_iter().chain(login.map(|login| ("Proxy-Authorization", login))).collect(),
+            headers: [("Host", authority.to_owned())]
+                .into_iter()
+                .chain(login.map(|login| ("Proxy-Authorization", login)))
+                .collect(),
             whole: Whole(Some(format!("http://{authority}"))),
         })
     }
@@ -46,7 +51,11 @@ pub(super) struct Whole(Option<String>);
 impl<In: Transport> Connector<In> for Whole {
     type Out = Addressed<In>;
 
-    fn connect(&self, _: &ConnectionDetails<'_>, chained: Option<In>) -> Result<Option<Self::Out>, Error> {
+    fn connect(
+        &self,
+        _: &ConnectionDetails<'_>,
+        chained: Option<In>,
+    ) -> Result<Option<Self::Out>, Error> {
         Ok(chained.map(|inner| Addressed { inner, start: self.0.clone() }))
     }
 }
@@ -64,7 +73,9 @@ impl<In: Transport> Transport for Addressed<In> {
     }
 
     fn transmit_output(&mut self, amount: usize, timeout: NextTimeout) -> Result<(), Error> {
-        let Some(start) = self.start.take() else { return self.inner.transmit_output(amount, timeout) };
+        let Some(start) = self.start.take() else {
+            return self.inner.transmit_output(amount, timeout);
+        };
         let all = with_absolute_target(&self.inner.buffers().output()[..amount], &start);
         let most = self.inner.buffers().output().len();
         for piece in all.chunks(most) {
@@ -87,7 +98,8 @@ impl<In: Transport> Transport for Addressed<In> {
     }
 }
 
-/// Inserts `start` before the path in the request line, turning `GET /x …` into `GET http://host/x …`.
+/// Inserts `start` before the path in the request line, turning `GET /x …` into
+/// `GET http://host/x …`.
 fn with_absolute_target(request: &[u8], start: &str) -> Vec<u8> {
     let method = request.iter().position(|byte| *byte == b' ').map_or(0, |blank| blank + 1);
     [&request[..method], start.as_bytes(), &request[method..]].concat()
@@ -105,12 +117,18 @@ mod tests {
         let proxy = format!("http://{login}{}", listener.local_addr().unwrap());
         let server = std::thread::spawn(move || {
             let (mut stream, _) = listener.accept().unwrap();
-            let lines = BufReader::new(stream.try_clone().unwrap()).lines().map_while(Result::ok).take_while(|line| !line.is_empty());
+            let lines = BufReader::new(stream.try_clone().unwrap())
+                .lines()
+                .map_while(Result::ok)
+                .take_while(|line| !line.is_empty());
             let lines = lines.collect();
-            stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\nConnection: close\r\n\r\nok").unwrap();
+            stream
+                .write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\nConnection: close\r\n\r\nok")
+                .unwrap();
             lines
         });
-        let environment = ["http_proxy", "https_proxy"].map(|name| (name.to_owned(), proxy.clone())).into();
+        let environment =
+            ["http_proxy", "https_proxy"].map(|name| (name.to_owned(), proxy.clone())).into();
         let answer = ask(&Request { environment, ..Request::get(url) });
         assert_eq!(answer.is_ok(), url.starts_with("http:"), "{answer:?}");
         server.join().unwrap()
@@ -123,6 +141,9 @@ mod tests {
         let lines: Vec<String> = lines.iter().map(|line| line.to_lowercase()).collect();
         assert!(lines.contains(&"host: far.example:8080".to_owned()), "{lines:?}");
         assert!(lines.contains(&"proxy-authorization: basic bwu6d29yza==".to_owned()), "{lines:?}");
-        assert_eq!(lines_sent_to_proxy("https://far.example/a", "")[0], "CONNECT far.example:443 HTTP/1.1");
+        assert_eq!(
+            lines_sent_to_proxy("https://far.example/a", "")[0],
+            "CONNECT far.example:443 HTTP/1.1"
+        );
     }
 }

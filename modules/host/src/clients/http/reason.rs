@@ -33,7 +33,11 @@ impl Phrase {
 impl<In: Transport> Connector<In> for Phrase {
     type Out = Overheard<In>;
 
-    fn connect(&self, _: &ConnectionDetails<'_>, chained: Option<In>) -> Result<Option<Self::Out>, Error> {
+    fn connect(
+        &self,
+        _: &ConnectionDetails<'_>,
+        chained: Option<In>,
+    ) -> Result<Option<Self::Out>, Error> {
         Ok(chained.map(|inner| Overheard { inner, phrase: self.clone() }))
     }
 }
@@ -73,8 +77,8 @@ impl<In: Transport> Transport for Overheard<In> {
     }
 }
 
-/// Extracts the reason phrase from a status line such as `HTTP/1.1 404 Nothing here`. Returns `None` for an incomplete line or a 1xx
-/// status.
+/// Extracts the reason phrase from a status line such as `HTTP/1.1 404 Nothing here`. Returns
+/// `None` for an incomplete line or a 1xx status.
 fn parse_reason_phrase(input: &[u8]) -> Option<String> {
     let end = input.iter().position(|byte| *byte == b'\n')?;
     let line = String::from_utf8_lossy(&input[..end]);

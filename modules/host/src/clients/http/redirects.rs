@@ -24,7 +24,9 @@ pub(super) fn next(asked: &Request, status: u16, location: Option<&str>) -> Opti
         next.body = None;
         drop_headers(&mut next, |name| name.starts_with("content-"));
     }
-    drop_headers(&mut next, |name| asked.unredirected.iter().any(|listed| listed.eq_ignore_ascii_case(name)));
+    drop_headers(&mut next, |name| {
+        asked.unredirected.iter().any(|listed| listed.eq_ignore_ascii_case(name))
+    });
     if !same_place(&asked.url, &next.url) {
         drop_headers(&mut next, |name| !is_safe_to_forward(name));
     }
@@ -35,7 +37,8 @@ pub(super) fn next(asked: &Request, status: u16, location: Option<&str>) -> Opti
 /// another host. Any other header may hold a token, since services choose their own header names.
 fn is_safe_to_forward(name: &str) -> bool {
     let starts = ["accept", "content-", "if-"];
-    starts.iter().any(|start| name.starts_with(start)) || matches!(name, "user-agent" | "range" | "cache-control" | "pragma")
+    starts.iter().any(|start| name.starts_with(start))
+        || matches!(name, "user-agent" | "range" | "cache-control" | "pragma")
 }
 
 fn drop_headers(request: &mut Request, unwanted: impl Fn(&str) -> bool) {
@@ -47,7 +50,10 @@ fn drop_headers(request: &mut Request, unwanted: impl Fn(&str) -> bool) {
 pub fn same_place(first: &str, second: &str) -> bool {
     let parts = |url: &str| {
         let (scheme, rest) = url.split_once("://").unwrap_or_default();
-        (scheme.to_ascii_lowercase(), rest.split(['/', '?', '#']).next().unwrap_or_default().to_ascii_lowercase())
+        (
+            scheme.to_ascii_lowercase(),
+            rest.split(['/', '?', '#']).next().unwrap_or_default().to_ascii_lowercase(),
+        )
     };
     let ((scheme, host), (to_scheme, to_host)) = (parts(first), parts(second));
     host == to_host && (scheme == to_scheme || to_scheme == "https")
@@ -104,22 +110,48 @@ mod tests {
     #[test]
     fn requests_change_as_they_are_led_on() {
         let pairs = [("Authorization", "x"), ("Content-Type", "text/plain"), ("X-My", "1")];
-        let headers: Vec<(String, String)> = pairs.map(|(n, v)| (n.to_owned(), v.to_owned())).into();
-        let asked = Request { method: "POST".into(), body: Some(b"a".to_vec()), headers, ..Request::get("https://a/x") };
-        let sent = |request: &Request| request.headers.iter().map(|(n, _)| n.as_str()).collect::<Vec<_>>().join(" ");
+        let headers: Vec<(String, String)> =
+            pairs.map(|(n, v)| (n.to_owned(), v.to_owned())).into();
+        let asked = Request {
+            method: "POST".into(),
+            body: Some(b"a".to_vec()),
+            headers,
+            ..Request::get("https://a/x")
+        };
+        let sent = |request: &Request| {
+            request.headers.iter().map(|(n, _)| n.as_str()).collect::<Vec<_>>().join(" ")
+        };
         let seen = next(&asked, 303, Some("/y")).unwrap();
-        assert_eq!((seen.url.as_str(), seen.method.as_str(), seen.body.as_ref()), ("https://a/y", "GET", None));
+        assert_eq!(
+            (seen.url.as_str(), seen.method.as_str(), seen.body.as_ref()),
+            ("https://a/y", "GET", None)
+        );
         assert_eq!(sent(&seen), "Authorization X-My");
         let kept = next(&asked, 307, Some("http://a/y")).unwrap();
-        assert_eq!((kept.method.as_str(), sent(&kept).as_str()), ("POST", "Content-Type"), "no secret leaves TLS");
-        assert_eq!(sent(&next(&asked, 308, Some("https://b/")).unwrap()), "Content-Type", "nor goes to another machine");
-        let listed = Request { unredirected: vec!["x-my".into(), "AUTHORIZATION".into()], ..asked.clone() };
+        assert_eq!(
+            (kept.method.as_str(), sent(&kept).as_str()),
+            ("POST", "Content-Type"),
+            "no secret leaves TLS"
+        );
+        assert_eq!(
+            sent(&next(&asked, 308, Some("https://b/")).unwrap()),
+            "Content-Type",
+            "nor goes to another machine"
+        );
+        let listed =
+            Request { unredirected: vec!["x-my".into(), "AUTHORIZATION".into()], ..asked.clone() };
         assert_eq!(sent(&next(&listed, 307, Some("/y")).unwrap()), "Content-Type");
         assert!(next(&asked, 200, Some("/y")).is_none() && next(&asked, 302, None).is_none());
-        assert!(next(&Request { redirects: Redirects::None, ..asked.clone() }, 302, Some("/y")).is_none());
+        assert!(
+            next(&Request { redirects: Redirects::None, ..asked.clone() }, 302, Some("/y"))
+                .is_none()
+        );
         let plain = Request { redirects: Redirects::Plain, ..asked };
         assert_eq!(next(&plain, 301, Some("/y")).unwrap().method, "GET");
         assert!(next(&plain, 307, Some("/y")).is_none());
-        assert_eq!(next(&Request { method: "HEAD".into(), ..plain }, 307, Some("/y")).unwrap().method, "GET");
+        assert_eq!(
+            next(&Request { method: "HEAD".into(), ..plain }, 307, Some("/y")).unwrap().method,
+            "GET"
+        );
     }
 }

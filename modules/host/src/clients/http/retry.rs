@@ -16,7 +16,10 @@ const MAX_RETRY_DELAY: Duration = Duration::from_secs(60);
 /// Returns how long to wait before retrying after this response, from `Retry-After` or exponential
 /// backoff, or `None` if the response is final. `tries` is the number of previous retries.
 pub fn pause(method: &str, answer: &Response, tries: u32) -> Option<Duration> {
-    let wanted = answer.header("retry-after").and_then(|seconds| seconds.trim().parse().ok()).map(Duration::from_secs);
+    let wanted = answer
+        .header("retry-after")
+        .and_then(|seconds| seconds.trim().parse().ok())
+        .map(Duration::from_secs);
     // A `POST` may already have taken effect, unless the service asks for a retry with
     // `Retry-After`.
     let may_be_done = method == "POST" && wanted.is_none();

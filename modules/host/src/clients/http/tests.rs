@@ -14,8 +14,7 @@ fn addresses_lose_their_passwords() {
 
 #[test]
 fn certificates_are_refused_in_known_words() {
-    let said =
-        "io: invalid peer certificate: certificate not valid for name \"a.example\"; certificate is only valid for DnsName(\"b.example\")";
+    let said = "io: invalid peer certificate: certificate not valid for name \"a.example\"; certificate is only valid for DnsName(\"b.example\")";
     let words = certificate_problem(said).unwrap();
     assert!(words.starts_with("certificate verify failed: Hostname mismatch, certificate is not valid for 'a.example' ("), "{words}");
     let words = certificate_problem("invalid peer certificate: UnknownIssuer");
@@ -32,9 +31,21 @@ fn serve(answers: &'static [&'static str]) -> (String, std::thread::JoinHandle<V
     let server = std::thread::spawn(move || {
         let one = |answer: &&str| {
             let (mut stream, _) = listener.accept().unwrap();
-            let lines = BufReader::new(stream.try_clone().unwrap()).lines().map_while(Result::ok).take_while(|line| !line.is_empty());
-            let sent = lines.filter_map(|line| line.to_lowercase().strip_prefix("authorization: ").map(str::to_owned)).collect();
-            stream.write_all(format!("HTTP/1.1 {answer}\r\nContent-Length: 0\r\nConnection: close\r\n\r\n").as_bytes()).unwrap();
+            let lines = BufReader::new(stream.try_clone().unwrap())
+                .lines()
+                .map_while(Result::ok)
+                .take_while(|line| !line.is_empty());
+            let sent = lines
+                .filter_map(|line| {
+                    line.to_lowercase().strip_prefix("authorization: ").map(str::to_owned)
+                })
+                .collect();
+            stream
+                .write_all(
+                    format!("HTTP/1.1 {answer}\r\nContent-Length: 0\r\nConnection: close\r\n\r\n")
+                        .as_bytes(),
+                )
+                .unwrap();
             sent
         };
         answers.iter().map(one).collect()
@@ -45,12 +56,20 @@ fn serve(answers: &'static [&'static str]) -> (String, std::thread::JoinHandle<V
 #[test]
 fn a_server_is_told_who_asks_in_its_own_way() {
     let login = Some(("me".to_owned(), "secret".to_owned()));
-    let ask_as =
-        |url: &str, eager_login| ask(&Request { use_proxy: false, login: login.clone(), eager_login, ..Request::get(url) }).unwrap();
-    let (url, server) = serve(&["401 No\r\nWWW-Authenticate: Digest realm=\"r\", nonce=\"n\", qop=\"auth\"", "200 OK"]);
+    let ask_as = |url: &str, eager_login| {
+        ask(&Request { use_proxy: false, login: login.clone(), eager_login, ..Request::get(url) })
+            .unwrap()
+    };
+    let (url, server) = serve(&[
+        "401 No\r\nWWW-Authenticate: Digest realm=\"r\", nonce=\"n\", qop=\"auth\"",
+        "200 OK",
+    ]);
     assert_eq!(ask_as(&url, false).status, Some(200));
     let sent = server.join().unwrap();
-    assert!(sent[0].is_empty() && sent[1].starts_with("digest ") && sent[1].contains("uri=\"/x?y=1\""), "{sent:?}");
+    assert!(
+        sent[0].is_empty() && sent[1].starts_with("digest ") && sent[1].contains("uri=\"/x?y=1\""),
+        "{sent:?}"
+    );
     let (url, server) = serve(&["401 No\r\nWWW-Authenticate: Basic realm=\"r\"", "200 OK"]);
     assert_eq!(ask_as(&url, false).status, Some(200));
     assert!(server.join().unwrap()[1].starts_with("basic "));
@@ -68,8 +87,15 @@ fn a_service_that_has_too_much_to_do_is_asked_again() {
         assert_eq!(server.join().unwrap().len(), answers.len(), "each is answered once");
         answer.status
     };
-    assert_eq!(ask("GET", &["500 Oh", "429 Too Many\r\nRetry-After: 0", "503 Later", "200 OK"]), Some(200));
-    assert_eq!(ask("POST", &["429 Too Many\r\nRetry-After: 0", "500 Oh"]), Some(500), "it may have been done");
+    assert_eq!(
+        ask("GET", &["500 Oh", "429 Too Many\r\nRetry-After: 0", "503 Later", "200 OK"]),
+        Some(200)
+    );
+    assert_eq!(
+        ask("POST", &["429 Too Many\r\nRetry-After: 0", "500 Oh"]),
+        Some(500),
+        "it may have been done"
+    );
     assert_eq!(ask("GET", &["404 No"]), Some(404));
     assert_eq!(ask("PATCH", &["500 Oh", "500 Oh", "500 Oh"]), Some(500), "that does not pass");
 }
@@ -77,7 +103,10 @@ fn a_service_that_has_too_much_to_do_is_asked_again() {
 #[test]
 fn an_answer_that_ends_early_is_no_answer() {
     use std::io::{Read, Write};
-    for answer in ["HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\na\r\nhel", "HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhel"] {
+    for answer in [
+        "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\na\r\nhel",
+        "HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhel",
+    ] {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}/", listener.local_addr().unwrap());
         let server = std::thread::spawn(move || {
@@ -85,8 +114,12 @@ fn an_answer_that_ends_early_is_no_answer() {
             let _ = stream.read(&mut [0; 4096]).unwrap();
             stream.write_all(answer.as_bytes()).unwrap();
         });
-        let trouble = ask(&Request { use_proxy: false, ..Request::get(&url) }).unwrap_err().to_string();
-        assert!(trouble.starts_with(&format!("HTTP Error while fetching {url}: Incomplete read, ")), "{trouble}");
+        let trouble =
+            ask(&Request { use_proxy: false, ..Request::get(&url) }).unwrap_err().to_string();
+        assert!(
+            trouble.starts_with(&format!("HTTP Error while fetching {url}: Incomplete read, ")),
+            "{trouble}"
+        );
         server.join().unwrap();
     }
 }

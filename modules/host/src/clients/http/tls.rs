@@ -7,13 +7,19 @@ use rustls::crypto::{CryptoProvider, ring, verify_tls12_signature, verify_tls13_
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
-use rustls::{CertificateError, ClientConfig, ClientConnection, DigitallySignedStruct, RootCertStore, SignatureScheme, StreamOwned};
+use rustls::{
+    CertificateError, ClientConfig, ClientConnection, DigitallySignedStruct, RootCertStore,
+    SignatureScheme, StreamOwned,
+};
 use std::fs;
 use std::io::{Read, Write};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use ureq::Error;
-use ureq::unversioned::transport::{Buffers, ConnectionDetails, Connector, Either, LazyBuffers, NextTimeout, Transport, TransportAdapter};
+use ureq::unversioned::transport::{
+    Buffers, ConnectionDetails, Connector, Either, LazyBuffers, NextTimeout, Transport,
+    TransportAdapter,
+};
 
 /// The locations of the CA bundle on common distributions.
 const CA_BUNDLE_PATHS: &[&str] = &[
@@ -54,7 +60,10 @@ pub(super) struct Secure {
 impl Secure {
     /// Takes the TLS options from a request, with `SSL_CERT_FILE` as the default CA file.
     pub(super) fn of(request: &Request) -> Secure {
-        let ca_path = request.ca_path.clone().or_else(|| std::env::var_os("SSL_CERT_FILE").map(PathBuf::from));
+        let ca_path = request
+            .ca_path
+            .clone()
+            .or_else(|| std::env::var_os("SSL_CERT_FILE").map(PathBuf::from));
         Secure {
             validate: request.validate_certs,
             ca_path,
@@ -70,18 +79,31 @@ impl Secure {
             return Ok(settings.clone());
         }
         let provider = Arc::new(ring::default_provider());
-        let trust = Trust::new(self.validate, self.ca_path.as_deref(), self.pem.authorities.clone(), &provider)?;
-        let builder = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions().map_err(unsecured)?;
+        let trust = Trust::new(
+            self.validate,
+            self.ca_path.as_deref(),
+            self.pem.authorities.clone(),
+            &provider,
+        )?;
+        let builder = ClientConfig::builder_with_provider(provider)
+            .with_safe_default_protocol_versions()
+            .map_err(unsecured)?;
         let builder = builder.dangerous().with_custom_certificate_verifier(Arc::new(trust));
         let settings = match (&self.pem.client, &self.client) {
             (Some((certificate, key)), _) => {
-                let private = PrivateKeyDer::from_pem_slice(key).map_err(|e| file_error(Path::new("the client's key"), &e))?;
-                builder.with_client_auth_cert(certificates(certificate), private).map_err(unsecured)?
+                let private = PrivateKeyDer::from_pem_slice(key)
+                    .map_err(|e| file_error(Path::new("the client's key"), &e))?;
+                builder
+                    .with_client_auth_cert(certificates(certificate), private)
+                    .map_err(unsecured)?
             }
             (None, Some((certificate, key))) => {
                 let key = key.as_ref().unwrap_or(certificate);
-                let private = PrivateKeyDer::from_pem_slice(&read(key)?).map_err(|e| file_error(key, &e))?;
-                builder.with_client_auth_cert(certificates(&read(certificate)?), private).map_err(unsecured)?
+                let private =
+                    PrivateKeyDer::from_pem_slice(&read(key)?).map_err(|e| file_error(key, &e))?;
+                builder
+                    .with_client_auth_cert(certificates(&read(certificate)?), private)
+                    .map_err(unsecured)?
             }
             (None, None) => builder.with_no_client_auth(),
         };
@@ -89,9 +111,14 @@ impl Secure {
     }
 
     /// Performs a TLS handshake, expecting a certificate for the name `server`.
-    fn handshake<S: Read + Write>(&self, server: &str, mut sock: S) -> Result<StreamOwned<ClientConnection, S>, Error> {
+    fn handshake<S: Read + Write>(
+        &self,
+        server: &str,
+        mut sock: S,
+    ) -> Result<StreamOwned<ClientConnection, S>, Error> {
         let bare = server.trim_start_matches('[').trim_end_matches(']').to_owned();
-        let name = ServerName::try_from(bare.clone()).map_err(|_| Error::Other(Trouble::Name(bare).into()))?;
+        let name = ServerName::try_from(bare.clone())
+            .map_err(|_| Error::Other(Trouble::Name(bare).into()))?;
         let mut conn = ClientConnection::new(self.settings()?, name).map_err(unsecured)?;
         conn.complete_io(&mut sock)?;
         Ok(StreamOwned { conn, sock })
@@ -103,7 +130,11 @@ impl Secure {
 ///
 /// # Errors
 /// Fails if a certificate or key cannot be read, the name is invalid, or the server is not trusted.
-pub fn secured<S: Read + Write>(request: &Request, server: &str, sock: S) -> Result<StreamOwned<ClientConnection, S>, String> {
+pub fn secured<S: Read + Write>(
+    request: &Request,
+    server: &str,
+    sock: S,
+) -> Result<StreamOwned<ClientConnection, S>, String> {
     Secure::of(request).handshake(server, sock).map_err(super::words)
 }
 
@@ -128,7 +159,11 @@ fn certificates(pem: &[u8]) -> Vec<CertificateDer<'static>> {
 impl<In: Transport> Connector<In> for Secure {
     type Out = Either<In, Secured>;
 
-    fn connect(&self, details: &ConnectionDetails<'_>, chained: Option<In>) -> Result<Option<Self::Out>, Error> {
+    fn connect(
+        &self,
+        details: &ConnectionDetails<'_>,
+        chained: Option<In>,
+    ) -> Result<Option<Self::Out>, Error> {
         let Some(plain) = chained else { return Ok(None) };
         if !details.needs_tls() || plain.is_tls() {
             return Ok(Some(Either::A(plain)));
@@ -137,7 +172,10 @@ impl<In: Transport> Connector<In> for Secure {
         sock.set_timeout(details.timeout);
         let name = self.server_name.as_deref().or(details.uri.host()).unwrap_or_default();
         let stream = self.handshake(name, sock)?;
-        let buffers = LazyBuffers::new(details.config.input_buffer_size(), details.config.output_buffer_size());
+        let buffers = LazyBuffers::new(
+            details.config.input_buffer_size(),
+            details.config.output_buffer_size(),
+        );
         Ok(Some(Either::B(Secured { buffers, stream })))
     }
 }
@@ -192,7 +230,12 @@ struct Trust {
 }
 
 impl Trust {
-    fn new(validate: bool, ca_path: Option<&Path>, pem: Option<Vec<u8>>, provider: &Arc<CryptoProvider>) -> Result<Trust, Error> {
+    fn new(
+        validate: bool,
+        ca_path: Option<&Path>,
+        pem: Option<Vec<u8>>,
+        provider: &Arc<CryptoProvider>,
+    ) -> Result<Trust, Error> {
         let provider = provider.clone();
         if !validate {
             return Ok(Trust { provider, chains: None, roots: Vec::new() });
@@ -210,7 +253,9 @@ impl Trust {
             store.extend(webpki_roots::TLS_SERVER_ROOTS.iter().cloned());
         }
         let unusable = |e| file_error(ca_path.unwrap_or(Path::new(CA_BUNDLE_PATHS[0])), &e);
-        let chains = WebPkiServerVerifier::builder_with_provider(Arc::new(store), provider.clone()).build().map_err(unusable)?;
+        let chains = WebPkiServerVerifier::builder_with_provider(Arc::new(store), provider.clone())
+            .build()
+            .map_err(unusable)?;
         Ok(Trust { provider, chains: Some(chains), roots })
     }
 }
@@ -218,7 +263,9 @@ impl Trust {
 /// Returns true if a certificate was rejected only because it is a CA certificate used by a server.
 /// The validity period is checked earlier.
 fn is_ca_used_as_end_entity(error: &rustls::Error) -> bool {
-    let rustls::Error::InvalidCertificate(CertificateError::Other(other)) = error else { return false };
+    let rustls::Error::InvalidCertificate(CertificateError::Other(other)) = error else {
+        return false;
+    };
     other.0.downcast_ref::<webpki::Error>() == Some(&webpki::Error::CaUsedAsEndEntity)
 }
 
@@ -232,11 +279,18 @@ impl ServerCertVerifier for Trust {
         now: UnixTime,
     ) -> Result<ServerCertVerified, rustls::Error> {
         let Some(chains) = &self.chains else { return Ok(ServerCertVerified::assertion()) };
-        match chains.verify_server_cert(end_entity, intermediates, server_name, ocsp_response, now) {
+        match chains.verify_server_cert(end_entity, intermediates, server_name, ocsp_response, now)
+        {
             // `openssl req -x509` creates a CA certificate. A user who trusts it means to trust the
             // server that presents it.
-            Err(error) if is_ca_used_as_end_entity(&error) && self.roots.iter().any(|root| root == end_entity) => {
-                rustls::client::verify_server_name(&ParsedCertificate::try_from(end_entity)?, server_name)?;
+            Err(error)
+                if is_ca_used_as_end_entity(&error)
+                    && self.roots.iter().any(|root| root == end_entity) =>
+            {
+                rustls::client::verify_server_name(
+                    &ParsedCertificate::try_from(end_entity)?,
+                    server_name,
+                )?;
                 Ok(ServerCertVerified::assertion())
             }
             verdict => verdict,
@@ -285,13 +339,20 @@ mod tests {
     }
 
     /// Sends a request to a server that presents `own`, from a client that trusts `trusted`.
-    fn answer(own: &(rcgen::Certificate, KeyPair), trusted: &rcgen::Certificate) -> Result<Vec<u8>, String> {
+    fn answer(
+        own: &(rcgen::Certificate, KeyPair),
+        trusted: &rcgen::Certificate,
+    ) -> Result<Vec<u8>, String> {
         answer_as(None, own, trusted)
     }
 
     /// Like `answer`, but optionally expects `name` in the certificate instead of the server's
     /// address.
-    fn answer_as(name: Option<&str>, own: &(rcgen::Certificate, KeyPair), trusted: &rcgen::Certificate) -> Result<Vec<u8>, String> {
+    fn answer_as(
+        name: Option<&str>,
+        own: &(rcgen::Certificate, KeyPair),
+        trusted: &rcgen::Certificate,
+    ) -> Result<Vec<u8>, String> {
         let key = PrivateKeyDer::from_pem_slice(own.1.serialize_pem().as_bytes()).unwrap();
         let settings = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
             .with_safe_default_protocol_versions()
@@ -303,7 +364,10 @@ mod tests {
         let url = format!("https://{}/", listener.local_addr().unwrap());
         let server = std::thread::spawn(move || {
             let (socket, _) = listener.accept().unwrap();
-            let mut stream = StreamOwned { conn: ServerConnection::new(Arc::new(settings)).unwrap(), sock: socket };
+            let mut stream = StreamOwned {
+                conn: ServerConnection::new(Arc::new(settings)).unwrap(),
+                sock: socket,
+            };
             // A client that does not trust this server disconnects.
             if stream.read(&mut [0; 4096]).is_ok() {
                 let _ = stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok");
@@ -312,7 +376,12 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let ca_path = dir.path().join("trusted.pem");
         fs::write(&ca_path, trusted.pem()).unwrap();
-        let answer = ask(&Request { use_proxy: false, ca_path: Some(ca_path), server_name: name.map(str::to_owned), ..Request::get(&url) });
+        let answer = ask(&Request {
+            use_proxy: false,
+            ca_path: Some(ca_path),
+            server_name: name.map(str::to_owned),
+            ..Request::get(&url)
+        });
         server.join().unwrap();
         answer.map(|a| a.body.into_vec()).map_err(|e| e.to_string())
     }
@@ -323,9 +392,17 @@ mod tests {
         assert_eq!(answer(&own, &own.0), Ok(b"ok".to_vec()));
         let refused = |own: &_, trusted: &_| answer(own, trusted).unwrap_err();
         let other = self_signed_ca("127.0.0.1", false);
-        assert!(refused(&own, &other.0).contains("certificate verify failed"), "{}", refused(&own, &other.0));
+        assert!(
+            refused(&own, &other.0).contains("certificate verify failed"),
+            "{}",
+            refused(&own, &other.0)
+        );
         let elsewhere = self_signed_ca("127.0.0.2", false);
-        assert!(refused(&elsewhere, &elsewhere.0).contains("certificate verify failed"), "{}", refused(&elsewhere, &elsewhere.0));
+        assert!(
+            refused(&elsewhere, &elsewhere.0).contains("certificate verify failed"),
+            "{}",
+            refused(&elsewhere, &elsewhere.0)
+        );
         assert_eq!(answer_as(Some("127.0.0.2"), &elsewhere, &elsewhere.0), Ok(b"ok".to_vec()));
         assert!(answer_as(Some("127.0.0.2"), &own, &own.0).is_err());
         let old = self_signed_ca("127.0.0.1", true);

@@ -40,7 +40,10 @@ impl Stream for Forest {
 
 #[test]
 fn a_removal_comes_to_an_end_whatever_the_server_says() {
-    let Err(ModuleError::Failed(failure)) = Session::over(Forest::default()).remove("/a", true) else { panic!("removed") };
+    let Err(ModuleError::Failed(failure)) = Session::over(Forest::default()).remove("/a", true)
+    else {
+        panic!("removed")
+    };
     assert!(failure.message.contains("too many nodes"), "{}", failure.message);
 }
 
@@ -90,10 +93,16 @@ fn server() -> u16 {
 
 #[test]
 fn nodes_are_made_below_those_that_others_own() {
-    let mut session = Session::open("127.0.0.1", server(), None).map_err(|trouble| trouble.to_string()).expect("a session");
+    let mut session = Session::open("127.0.0.1", server(), None)
+        .map_err(|trouble| trouble.to_string())
+        .expect("a session");
     session.create("/apps/shop/web/port", b"80").expect("it may make both");
     session.create("/apps/shop/web/port", b"80").expect("somebody else was faster");
-    let refused = session.create("/apps/other", b"").err().map(|halt| format!("{halt:?}")).unwrap_or_default();
+    let refused = session
+        .create("/apps/other", b"")
+        .err()
+        .map(|halt| format!("{halt:?}"))
+        .unwrap_or_default();
     assert!(refused.contains("may not do that"), "{refused}");
 }
 
@@ -115,15 +124,21 @@ fn repeating_server(says: &'static [u8], pause: Duration) -> u16 {
 fn a_server_that_never_comes_to_the_point_is_left() {
     let began = Instant::now();
     let event = b"\0\0\0\x10\xff\xff\xff\xff\0\0\0\0\0\0\0\0\0\0\0\0";
-    let mut session =
-        Session::open("127.0.0.1", repeating_server(event, Duration::ZERO), None).map_err(|t| t.to_string()).expect("a session");
+    let mut session = Session::open("127.0.0.1", repeating_server(event, Duration::ZERO), None)
+        .map_err(|t| t.to_string())
+        .expect("a session");
     let said = session.read("/a").map_err(|halt| format!("{halt:?}")).expect_err("no answer");
     assert!(said.contains("the answer is not ZooKeeper's"), "{said}");
 
-    let stream = TcpStream::connect(("127.0.0.1", repeating_server(b"\0", Duration::from_millis(50)))).expect("a connection");
+    let stream =
+        TcpStream::connect(("127.0.0.1", repeating_server(b"\0", Duration::from_millis(50))))
+            .expect("a connection");
     let mut slow = Connection { stream, end: Instant::now() + Duration::from_millis(400) };
     let error = slow.read_exact(&mut [0; 1000]).expect_err("it takes too long");
-    assert!(matches!(error.kind(), std::io::ErrorKind::TimedOut | std::io::ErrorKind::WouldBlock), "{error}");
+    assert!(
+        matches!(error.kind(), std::io::ErrorKind::TimedOut | std::io::ErrorKind::WouldBlock),
+        "{error}"
+    );
     assert!(began.elapsed() < PATIENCE);
 }
 
@@ -133,7 +148,10 @@ fn records() {
     record.int(1).text("/a").long(-1).byte(0);
     assert_eq!(record.0, *b"\0\0\0\x01\0\0\0\x02/a\xff\xff\xff\xff\xff\xff\xff\xff\0");
     let mut fields = Fields(&record.0);
-    assert_eq!((fields.int(), fields.buffer(), fields.long(), fields.long()), (Some(1), Some(b"/a".to_vec()), Some(-1), None));
+    assert_eq!(
+        (fields.int(), fields.buffer(), fields.long(), fields.long()),
+        (Some(1), Some(b"/a".to_vec()), Some(-1), None)
+    );
     assert_eq!(Fields(b"\xff\xff\xff\xff").buffer(), Some(Vec::new()));
     assert_eq!(Fields(b"\0\0\0\x09ab").buffer(), None);
 }

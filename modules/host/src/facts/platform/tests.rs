@@ -3,7 +3,10 @@
 use super::*;
 
 fn facts(os_release: &str, debian: Option<&str>) -> HashMap<&'static str, String> {
-    distribution(&parse_os_release(os_release), debian).into_iter().map(|(k, v)| (k, v.to_string())).collect()
+    distribution(&parse_os_release(os_release), debian)
+        .into_iter()
+        .map(|(k, v)| (k, v.to_string()))
+        .collect()
 }
 
 #[test]
@@ -13,38 +16,63 @@ fn distributions() {
         Some("12.5"),
     );
     assert_eq!(
-        (debian["distribution"].as_str(), debian["distribution_version"].as_str(), debian["distribution_major_version"].as_str()),
+        (
+            debian["distribution"].as_str(),
+            debian["distribution_version"].as_str(),
+            debian["distribution_major_version"].as_str()
+        ),
         ("Debian", "12.5", "12")
     );
-    assert_eq!((debian["distribution_release"].as_str(), debian["os_family"].as_str()), ("bookworm", "Debian"));
+    assert_eq!(
+        (debian["distribution_release"].as_str(), debian["os_family"].as_str()),
+        ("bookworm", "Debian")
+    );
     let rocky = facts(
         "NAME=\"Rocky Linux\"\nID=\"rocky\"\nID_LIKE=\"rhel centos fedora\"\nVERSION=\"9.3 (Blue Onyx)\"\nVERSION_ID=\"9.3\"\n",
         None,
     );
     assert_eq!(
-        (rocky["distribution"].as_str(), rocky["os_family"].as_str(), rocky["distribution_release"].as_str()),
+        (
+            rocky["distribution"].as_str(),
+            rocky["os_family"].as_str(),
+            rocky["distribution_release"].as_str()
+        ),
         ("Rocky", "RedHat", "Blue Onyx")
     );
     let other = facts("NAME=Foo\nID=foo\nID_LIKE=debian\nVERSION_ID=1\n", None);
     assert_eq!(
-        (other["distribution"].as_str(), other["os_family"].as_str(), other["distribution_release"].as_str()),
+        (
+            other["distribution"].as_str(),
+            other["os_family"].as_str(),
+            other["distribution_release"].as_str()
+        ),
         ("Foo", "Debian", "NA")
     );
 }
 
 #[test]
 fn names_and_parameters() {
-    assert_eq!(full_name("a", "127.0.0.1 localhost\n10.0.0.1 a.example.org a # x\n"), "a.example.org");
+    assert_eq!(
+        full_name("a", "127.0.0.1 localhost\n10.0.0.1 a.example.org a # x\n"),
+        "a.example.org"
+    );
     assert_eq!(full_name("a", "10.0.0.1 a b.example.org c.example.org\n"), "b.example.org");
     assert_eq!(full_name("a", "10.0.0.1 b.example.org\n10.0.0.2 a\n"), "a");
     assert_eq!(full_name("a.b", ""), "a.b");
-    assert_eq!(Value::from(command_line("ro a=1 a=2 quiet\n", true)).to_string(), "{'ro': True, 'a': ['1', '2'], 'quiet': True}");
+    assert_eq!(
+        Value::from(command_line("ro a=1 a=2 quiet\n", true)).to_string(),
+        "{'ro': True, 'a': ['1', '2'], 'quiet': True}"
+    );
 }
 
 #[test]
 fn the_resolver_is_asked_unless_it_would_end_at_the_hosts_file() {
     let hosts = "127.0.0.1 localhost\n10.0.0.1 a # b\n";
-    assert!(ends_at_hosts_file("a", hosts, "# hosts: dns\nhosts:  files mdns4_minimal [NOTFOUND=return] dns\n"));
+    assert!(ends_at_hosts_file(
+        "a",
+        hosts,
+        "# hosts: dns\nhosts:  files mdns4_minimal [NOTFOUND=return] dns\n"
+    ));
     assert!(!ends_at_hosts_file("b", hosts, "hosts: files dns\n"));
     for nsswitch in ["hosts: dns files\n", "hosts: files [SUCCESS=continue] dns\n", ""] {
         assert!(!ends_at_hosts_file("a", hosts, nsswitch), "{nsswitch}");
@@ -77,7 +105,10 @@ fn capabilities_in_words() {
     assert_eq!(said("000001fffeffffff"), "['ep cap_sys_resource-ep'] True");
     assert_eq!(said("0000000000000000"), "[''] True");
     assert_eq!(said("0000000000000001"), "['ep'] True");
-    assert_eq!(initiator("# x\nInitiatorName=iqn.1993-08.org.debian:01:a\n"), "iqn.1993-08.org.debian:01:a");
+    assert_eq!(
+        initiator("# x\nInitiatorName=iqn.1993-08.org.debian:01:a\n"),
+        "iqn.1993-08.org.debian:01:a"
+    );
 }
 
 #[test]
@@ -98,6 +129,12 @@ fn clock() {
 
 #[test]
 fn uos_server_and_its_cpe_name() {
-    let server = facts("NAME=UOS\nID=uos\nPLATFORM_ID=\"platform:uel20\"\nCPE_NAME=\"cpe:/o:uos:server:20\"\n", None);
-    assert_eq!((server["os_family"].as_str(), server["distribution_cpe_name"].as_str()), ("RedHat", "cpe:/o:uos:server:20"));
+    let server = facts(
+        "NAME=UOS\nID=uos\nPLATFORM_ID=\"platform:uel20\"\nCPE_NAME=\"cpe:/o:uos:server:20\"\n",
+        None,
+    );
+    assert_eq!(
+        (server["os_family"].as_str(), server["distribution_cpe_name"].as_str()),
+        ("RedHat", "cpe:/o:uos:server:20")
+    );
 }

@@ -53,7 +53,10 @@ impl Host {
     /// has declared it.
     pub fn veil_uncertain(&mut self, path: &Path, told: &mut Map) {
         let (supposed, is_open) = self.files().uncertain(path);
-        let of_mode = ["mode", "wusr", "rusr", "xusr", "wgrp", "rgrp", "xgrp", "woth", "roth", "xoth", "isuid", "isgid"];
+        let of_mode = [
+            "mode", "wusr", "rusr", "xusr", "wgrp", "rgrp", "xgrp", "woth", "roth", "xoth",
+            "isuid", "isgid",
+        ];
         let of_access = ["readable", "writeable", "executable"];
         let of_content = ["size", "blocks", "checksum", "md5", "md5sum", "mimetype", "charset"];
         // Only entries that the plan creates have no inode.
@@ -66,7 +69,9 @@ impl Host {
             (supposed.group, &["gid", "group", "gr_name"]),
             (is_open, &of_content),
         ];
-        for name in groups.iter().filter(|(is_uncertain, _)| *is_uncertain).flat_map(|(_, names)| *names) {
+        for name in
+            groups.iter().filter(|(is_uncertain, _)| *is_uncertain).flat_map(|(_, names)| *names)
+        {
             if let Some(value) = told.get_mut(*name) {
                 *value = Value::unknown(name);
             }

@@ -60,10 +60,16 @@ impl FromValue for Flags {
             Some(sign @ ('+' | '-' | '=')) => (sign, &text[1..]),
             Some(_) => ('=', text.as_str()),
         };
-        let bit =
-            |letter| LETTERS.iter().find(|(known, ..)| *known == letter && !READ_ONLY_LETTERS.contains(letter)).map(|(_, bit, _)| *bit);
+        let bit = |letter| {
+            LETTERS
+                .iter()
+                .find(|(known, ..)| *known == letter && !READ_ONLY_LETTERS.contains(letter))
+                .map(|(_, bit, _)| *bit)
+        };
         let bits = letters.chars().map(bit).try_fold(0, |all, bit| Some(all | bit?));
-        let bits = bits.ok_or_else(|| format!("must be letters that `chattr` sets, such as \"+i\", not {text:?}"))?;
+        let bits = bits.ok_or_else(|| {
+            format!("must be letters that `chattr` sets, such as \"+i\", not {text:?}")
+        })?;
         Ok(Flags { sign, bits })
     }
     fn blank() -> Self {
@@ -78,14 +84,17 @@ impl Flags {
             '+' => now | self.bits,
             '-' => now & !self.bits,
             _ => {
-                let kept =
-                    LETTERS.iter().filter(|(letter, ..)| READ_ONLY_LETTERS.contains(*letter)).fold(EXTENTS, |all, (_, bit, _)| all | bit);
+                let kept = LETTERS
+                    .iter()
+                    .filter(|(letter, ..)| READ_ONLY_LETTERS.contains(*letter))
+                    .fold(EXTENTS, |all, (_, bit, _)| all | bit);
                 now & kept | self.bits
             }
         }
     }
 
-    /// Applies these flags to a file or directory, as `chattr` does. Fails for anything else, symlinks included.
+    /// Applies these flags to a file or directory, as `chattr` does. Fails for anything else,
+    /// symlinks included.
     pub fn set(self, path: &Path) -> io::Result<()> {
         let file = open(path)?;
         let now = calls::flags(&file)?;
@@ -136,7 +145,8 @@ impl Files<'_> {
     /// Returns the inode's generation number, or `None` if the file system has none.
     pub fn generation(&mut self, path: &Path, stat: &Stat) -> Option<u32> {
         /// `FS_IOC_GETVERSION` from `linux/fs.h`.
-        const GET_VERSION: rustix::ioctl::Opcode = rustix::ioctl::opcode::read::<std::ffi::c_long>(b'v', 1);
+        const GET_VERSION: rustix::ioctl::Opcode =
+            rustix::ioctl::opcode::read::<std::ffi::c_long>(b'v', 1);
         if stat.inode == 0 {
             return None;
         }
@@ -161,13 +171,26 @@ impl Files<'_> {
     }
 
     /// Adds the attributes to a change if they differ.
-    pub fn with_flags(&self, change: Change, at: &Path, before: Option<&Stat>, wanted: Flags) -> Result<Change, ModuleError> {
+    pub fn with_flags(
+        &self,
+        change: Change,
+        at: &Path,
+        before: Option<&Stat>,
+        wanted: Flags,
+    ) -> Result<Change, ModuleError> {
         let was = before.and_then(|before| self.flags(at, before));
         if before.is_some_and(|before| before.inode != 0) && was.is_none() {
-            return Err(ModuleError::failed(format!("cannot set attributes of {}: its file system keeps none", at.display())));
+            return Err(ModuleError::failed(format!(
+                "cannot set attributes of {}: its file system keeps none",
+                at.display()
+            )));
         }
         let (now, then) = (was.unwrap_or_default(), wanted.apply(was.unwrap_or_default()));
-        Ok(if then == now { change } else { change.field("attributes", was.map(letters), letters(then)) })
+        Ok(if then == now {
+            change
+        } else {
+            change.field("attributes", was.map(letters), letters(then))
+        })
     }
 }
 
@@ -182,11 +205,23 @@ mod tests {
 
     #[test]
     fn signs_add_take_away_and_set() {
-        for (given, before, after) in
-            [("+A", "de", "dAe"), ("-d", "de", "e"), ("A", "de", "Ae"), ("=dA", "ie", "dAe"), ("", "de", "de"), ("i", "Ie", "iIe")]
-        {
-            let bits = LETTERS.iter().filter(|(letter, ..)| before.contains(*letter)).fold(0, |all, (_, bit, _)| all | bit);
-            assert_eq!(letters(Flags::from_value(&Value::str(given)).unwrap().apply(bits)), after, "{given} {before}");
+        for (given, before, after) in [
+            ("+A", "de", "dAe"),
+            ("-d", "de", "e"),
+            ("A", "de", "Ae"),
+            ("=dA", "ie", "dAe"),
+            ("", "de", "de"),
+            ("i", "Ie", "iIe"),
+        ] {
+            let bits = LETTERS
+                .iter()
+                .filter(|(letter, ..)| before.contains(*letter))
+                .fold(0, |all, (_, bit, _)| all | bit);
+            assert_eq!(
+                letters(Flags::from_value(&Value::str(given)).unwrap().apply(bits)),
+                after,
+                "{given} {before}"
+            );
         }
         for wrong in ["+z", "I", "+A-d", "----e----"] {
             assert!(Flags::from_value(&Value::str(wrong)).is_err(), "{wrong}");

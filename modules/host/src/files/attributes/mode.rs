@@ -24,9 +24,16 @@ impl FromValue for Mode {
             _ => None,
         };
         read.ok_or_else(|| match value {
-            Value::Str(text) => format!("must be a mode such as \"0644\" or \"u=rw,g=r,o=r\", not {text:?}"),
-            Value::Int(n) => format!("must be a mode such as \"0644\", not the number {n}: write it in quotes"),
-            v => format!("must be a mode such as \"0644\" or \"u=rw,g=r,o=r\", not a {}", v.type_name()),
+            Value::Str(text) => {
+                format!("must be a mode such as \"0644\" or \"u=rw,g=r,o=r\", not {text:?}")
+            }
+            Value::Int(n) => {
+                format!("must be a mode such as \"0644\", not the number {n}: write it in quotes")
+            }
+            v => format!(
+                "must be a mode such as \"0644\" or \"u=rw,g=r,o=r\", not a {}",
+                v.type_name()
+            ),
         })
     }
     fn blank() -> Self {
@@ -35,7 +42,8 @@ impl FromValue for Mode {
 }
 
 impl Mode {
-    /// Returns the permission bits that result from applying this mode to `current`, as `chmod` would.
+    /// Returns the permission bits that result from applying this mode to `current`, as `chmod`
+    /// would.
     pub fn apply(&self, current: u32, is_directory: bool, umask: u32) -> u32 {
         match self {
             Mode::Bits(bits) => *bits,
@@ -80,7 +88,8 @@ fn clauses(text: &str) -> Option<Vec<Clause<'_>>> {
 impl Clause<'_> {
     fn apply(&self, mode: u32, is_directory: bool, umask: u32) -> u32 {
         // As with `chmod`, omitting the class means all classes, subject to the umask.
-        let (who, within) = if self.who.is_empty() { ("a", 0o7777 & !umask) } else { (self.who, 0o7777) };
+        let (who, within) =
+            if self.who.is_empty() { ("a", 0o7777 & !umask) } else { (self.who, 0o7777) };
         let who = if who.contains('a') { "ugo" } else { who };
         who.chars().fold(mode, |now, user| {
             let (shift, special) = match user {
@@ -97,8 +106,8 @@ impl Clause<'_> {
         })
     }
 
-    /// Returns the bits that the clause names for the class (user, group or others) at `shift`, whose setuid, setgid or sticky bit is
-    /// `special`.
+    /// Returns the bits that the clause names for the class (user, group or others) at `shift`,
+    /// whose setuid, setgid or sticky bit is `special`.
     fn bits(&self, mode: u32, shift: u32, special: u32, is_directory: bool) -> u32 {
         let executable = is_directory || mode & 0o111 != 0;
         self.what.chars().fold(0, |bits, c| {

@@ -13,17 +13,27 @@ impl Files<'_> {
         let owner = desired.owner.as_ref().map(|owner| self.host.names().owner(owner));
         let group = desired.group.as_ref().map(|group| self.host.names().owning_group(group));
         if self.host.looks_only {
-            for (word, number, name, found) in [("user", "uid", &desired.owner, &owner), ("group", "gid", &desired.group, &group)] {
+            for (word, number, name, found) in
+                [("user", "uid", &desired.owner, &owner), ("group", "gid", &desired.group, &group)]
+            {
                 let Some(name) = name else { continue };
                 let numeric = name.parse::<u32>().ok();
                 let missing = match numeric {
-                    Some(id) if word == "user" => self.host.user_name(id).is_ok_and(|name| name.is_none()),
+                    Some(id) if word == "user" => {
+                        self.host.user_name(id).is_ok_and(|name| name.is_none())
+                    }
                     Some(id) => self.host.group_name(id).is_ok_and(|name| name.is_none()),
                     None => matches!(found, Some(Err(ModuleError::Failed(_)))),
                 };
-                let by = if numeric.is_some() { format!("{word} with {number}") } else { word.to_string() };
+                let by = if numeric.is_some() {
+                    format!("{word} with {number}")
+                } else {
+                    word.to_string()
+                };
                 if missing {
-                    self.host.warn(format!("failed to look up {by} {name}. Create {word} up to this point in real play"));
+                    self.host.warn(format!(
+                        "failed to look up {by} {name}. Create {word} up to this point in real play"
+                    ));
                 }
             }
         }
@@ -37,7 +47,8 @@ impl Files<'_> {
     /// Returns only `ModuleError::Unknown`, if an account is not yet known to the plan.
     pub fn look_up_accounts(&mut self, desired: &Desired) -> Result<(), ModuleError> {
         match self.accounts(desired) {
-            (Some(Err(unknown @ ModuleError::Unknown(_))), _) | (_, Some(Err(unknown @ ModuleError::Unknown(_)))) => Err(unknown),
+            (Some(Err(unknown @ ModuleError::Unknown(_))), _)
+            | (_, Some(Err(unknown @ ModuleError::Unknown(_)))) => Err(unknown),
             _ => Ok(()),
         }
     }

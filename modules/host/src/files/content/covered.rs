@@ -25,8 +25,11 @@ impl CoveredText {
             return None;
         }
         let (before, after) = (readable(before)?, readable(after)?);
-        let (lines, covered): (Vec<&str>, Vec<&str>) = (after.split('\n').collect(), self.0.split('\n').collect());
-        if lines.len() != covered.len() || !lines.iter().zip(&covered).all(|(line, covered)| matches_redacted(line, covered)) {
+        let (lines, covered): (Vec<&str>, Vec<&str>) =
+            (after.split('\n').collect(), self.0.split('\n').collect());
+        if lines.len() != covered.len()
+            || !lines.iter().zip(&covered).all(|(line, covered)| matches_redacted(line, covered))
+        {
             return None;
         }
         let mut shown: HashMap<&str, &str> = HashMap::new();
@@ -37,7 +40,13 @@ impl CoveredText {
                 *known = covered;
             }
         }
-        let cover = |line: &str| shown.get(line).copied().unwrap_or(if line.is_empty() { line } else { COVER }).to_owned();
+        let cover = |line: &str| {
+            shown
+                .get(line)
+                .copied()
+                .unwrap_or(if line.is_empty() { line } else { COVER })
+                .to_owned()
+        };
         Some((before.split('\n').map(cover).collect::<Vec<_>>().join("\n"), self.0.clone()))
     }
 }
@@ -45,7 +54,9 @@ impl CoveredText {
 /// Returns true if `line` matches `covered`, in which each redaction marker is a wildcard.
 fn matches_redacted(line: &str, covered: &str) -> bool {
     let mut parts = covered.split(COVER);
-    let Some(mut rest) = parts.next().and_then(|first| line.strip_prefix(first)) else { return false };
+    let Some(mut rest) = parts.next().and_then(|first| line.strip_prefix(first)) else {
+        return false;
+    };
     let mut parts = parts.peekable();
     if parts.peek().is_none() {
         return rest.is_empty();
@@ -68,10 +79,22 @@ mod tests {
     fn secrets_are_covered_and_the_rest_is_shown() {
         let covered = CoveredText("colour = red\ntoken = (sensitive)\n\nsize = 3\n".to_owned());
         let after = b"colour = red\ntoken = new\n\nsize = 3\n";
-        let (before, now) = covered.shown(b"colour = green\ntoken = old\n\nsize = 3\n", after).unwrap();
-        assert_eq!((before.as_str(), now), ("(sensitive)\n(sensitive)\n\nsize = 3\n", covered.0.clone()));
-        assert_eq!(covered.shown(after, after).unwrap().0, covered.0, "what stays is shown as it will be");
-        assert_eq!(covered.shown(b"", b"colour = red\ntoken = a\nb\n\nsize = 3\n"), None, "a secret with a line's end");
+        let (before, now) =
+            covered.shown(b"colour = green\ntoken = old\n\nsize = 3\n", after).unwrap();
+        assert_eq!(
+            (before.as_str(), now),
+            ("(sensitive)\n(sensitive)\n\nsize = 3\n", covered.0.clone())
+        );
+        assert_eq!(
+            covered.shown(after, after).unwrap().0,
+            covered.0,
+            "what stays is shown as it will be"
+        );
+        assert_eq!(
+            covered.shown(b"", b"colour = red\ntoken = a\nb\n\nsize = 3\n"),
+            None,
+            "a secret with a line's end"
+        );
         assert_eq!(covered.shown(b"", b"another text\n"), None);
     }
 

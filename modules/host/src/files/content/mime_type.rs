@@ -44,7 +44,11 @@ impl Files<'_> {
     ///
     /// # Errors
     /// Fails on any other I/O error.
-    pub fn nature(&mut self, path: &Path, stat: &Stat) -> Result<Option<(&'static str, &'static str)>, ModuleError> {
+    pub fn nature(
+        &mut self,
+        path: &Path,
+        stat: &Stat,
+    ) -> Result<Option<(&'static str, &'static str)>, ModuleError> {
         let plain = |mimetype| Ok(Some((mimetype, "binary")));
         match stat.kind {
             FileKind::File => {}
@@ -80,9 +84,11 @@ fn of(bytes: &[u8]) -> (&'static str, &'static str) {
         return (mimetype, charset);
     }
     let first_line = bytes.split(|byte| *byte == b'\n').next().unwrap_or_default();
-    let is_script = first_line.starts_with(b"#!") && (first_line.ends_with(b"sh") || first_line.windows(3).any(|w| w == b"sh "));
+    let is_script = first_line.starts_with(b"#!")
+        && (first_line.ends_with(b"sh") || first_line.windows(3).any(|w| w == b"sh "));
     let trimmed = bytes.trim_ascii();
-    let is_json = trimmed.first().is_some_and(|c| b"{[".contains(c)) && serde_json::from_slice::<serde::de::IgnoredAny>(trimmed).is_ok();
+    let is_json = trimmed.first().is_some_and(|c| b"{[".contains(c))
+        && serde_json::from_slice::<serde::de::IgnoredAny>(trimmed).is_ok();
     match charset {
         "binary" => ("application/octet-stream", charset),
         _ if is_script => ("text/x-shellscript", charset),
@@ -94,7 +100,8 @@ fn of(bytes: &[u8]) -> (&'static str, &'static str) {
 fn charset(bytes: &[u8]) -> &'static str {
     let is_text = |byte: &u8| matches!(byte, 7..=13 | 27 | 32..=126 | 128..=255);
     // The sample may end in the middle of a character.
-    let utf8 = std::str::from_utf8(bytes).map_or_else(|e| e.error_len().is_none() && e.valid_up_to() + 4 > bytes.len(), |_| true);
+    let utf8 = std::str::from_utf8(bytes)
+        .map_or_else(|e| e.error_len().is_none() && e.valid_up_to() + 4 > bytes.len(), |_| true);
     match bytes {
         [] => "binary",
         [0xff, 0xfe, ..] => "utf-16le",

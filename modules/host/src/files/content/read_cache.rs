@@ -8,8 +8,8 @@ use std::collections::HashMap;
 use std::io::{self, Read};
 use std::path::Path;
 
-/// Contents are cached for files up to this size, up to `MAX_CACHE_BYTES` bytes in total. For larger files,
-/// only digests are cached.
+/// Contents are cached for files up to this size, up to `MAX_CACHE_BYTES` bytes in total. For
+/// larger files, only digests are cached.
 const MAX_CACHED_FILE_BYTES: u64 = 1 << 20;
 const MAX_CACHE_BYTES: usize = 4 << 20;
 /// The maximum number of files in the cache.
@@ -34,7 +34,9 @@ impl Seen {
     pub(crate) fn read(&mut self, path: &Path) -> io::Result<Vec<u8>> {
         let mut file = open(path)?;
         let stamp = Stamp::of(&file)?;
-        if let Some(CacheEntry { content: Some(content), .. }) = stamp.and_then(|stamp| self.known(stamp)) {
+        if let Some(CacheEntry { content: Some(content), .. }) =
+            stamp.and_then(|stamp| self.known(stamp))
+        {
             return Ok(content.clone());
         }
         let mut content = Vec::new();
@@ -45,11 +47,14 @@ impl Seen {
         Ok(content)
     }
 
-    /// Returns at most the first `most` bytes of a file. A file that is no longer than that is read whole and cached.
+    /// Returns at most the first `most` bytes of a file. A file that is no longer than that is read
+    /// whole and cached.
     pub(super) fn beginning(&mut self, path: &Path, most: u64) -> io::Result<Vec<u8>> {
         let file = open(path)?;
         let stamp = Stamp::of(&file)?;
-        if let Some(CacheEntry { content: Some(content), .. }) = stamp.and_then(|stamp| self.known(stamp)) {
+        if let Some(CacheEntry { content: Some(content), .. }) =
+            stamp.and_then(|stamp| self.known(stamp))
+        {
             return Ok(content[..content.len().min(most as usize)].to_vec());
         }
         if stamp.is_some_and(|stamp| stamp.size <= most) {
@@ -60,12 +65,15 @@ impl Seen {
         Ok(content)
     }
 
-    /// Returns a file's hex digests by these algorithms, computed in one pass and cached while it does not change.
+    /// Returns a file's hex digests by these algorithms, computed in one pass and cached while it
+    /// does not change.
     pub(crate) fn digests(&mut self, path: &Path, algorithms: &[&str]) -> io::Result<Vec<String>> {
         let file = open(path)?;
         let Some(stamp) = Stamp::of(&file)? else { return digest::side_by_side(file, algorithms) };
         let found = |known: &mut CacheEntry| {
-            let digest = |name: &&str| known.digests.iter().find(|(of, _)| of == name).map(|(_, digest)| digest.clone());
+            let digest = |name: &&str| {
+                known.digests.iter().find(|(of, _)| of == name).map(|(_, digest)| digest.clone())
+            };
             algorithms.iter().map(digest).collect::<Option<Vec<String>>>()
         };
         if let Some(all) = self.known(stamp).and_then(found) {
@@ -76,7 +84,9 @@ impl Seen {
             _ => digest::side_by_side(file, algorithms)?,
         };
         let known = self.entry(stamp);
-        known.digests.extend(algorithms.iter().map(ToString::to_string).zip(digests.iter().cloned()));
+        known
+            .digests
+            .extend(algorithms.iter().map(ToString::to_string).zip(digests.iter().cloned()));
         Ok(digests)
     }
 
@@ -94,10 +104,15 @@ impl Seen {
             let old = self.files.remove(&stamp.place);
             self.held -= old.and_then(|old| old.content).map_or(0, |content| content.len());
         }
-        self.files.entry(stamp.place).or_insert_with(|| CacheEntry { stamp, content: None, digests: Vec::new() })
+        self.files.entry(stamp.place).or_insert_with(|| CacheEntry {
+            stamp,
+            content: None,
+            digests: Vec::new(),
+        })
     }
 
-    /// Caches a small file's content, dropping all other cached contents if they would exceed `MAX_CACHE_BYTES`.
+    /// Caches a small file's content, dropping all other cached contents if they would exceed
+    /// `MAX_CACHE_BYTES`.
     fn keep(&mut self, stamp: Stamp, content: &[u8]) {
         // The file may have grown since it was stamped.
         if content.len() as u64 > MAX_CACHED_FILE_BYTES {
@@ -129,11 +144,17 @@ mod tests {
         std::thread::sleep(Duration::from_secs(GRAIN as u64 + 1));
         assert_eq!(seen.read(&path).unwrap(), b"one");
         let digests = seen.digests(&path, &["md5", "sha1"]).unwrap();
-        assert_eq!(digests, ["f97c5d29941bfb1b2fdab0874906ab82", "fe05bcdcdc4928012781a5f1a2a77cbb5398e106"]);
+        assert_eq!(
+            digests,
+            ["f97c5d29941bfb1b2fdab0874906ab82", "fe05bcdcdc4928012781a5f1a2a77cbb5398e106"]
+        );
         // Tamper with the cached content to prove that the file is not read again.
         let known = seen.files.values_mut().next().unwrap();
         known.content = Some(b"kept".to_vec());
-        assert_eq!((seen.read(&path).unwrap(), seen.digests(&path, &["sha1"]).unwrap()), (b"kept".to_vec(), vec![digests[1].clone()]));
+        assert_eq!(
+            (seen.read(&path).unwrap(), seen.digests(&path, &["sha1"]).unwrap()),
+            (b"kept".to_vec(), vec![digests[1].clone()])
+        );
         assert_eq!(seen.beginning(&path, 2).unwrap(), b"ke");
         std::fs::write(&path, "two").unwrap();
         assert_eq!(seen.read(&path).unwrap(), b"two");
@@ -147,7 +168,8 @@ mod tests {
         for inode in 1..=5 {
             seen.keep(stamp(inode, 1), &most);
         }
-        let kept = |seen: &Seen| seen.files.values().filter(|known| known.content.is_some()).count();
+        let kept =
+            |seen: &Seen| seen.files.values().filter(|known| known.content.is_some()).count();
         assert_eq!((seen.held, kept(&seen)), (most.len(), 1));
         seen.keep(stamp(5, 1), &most);
         assert_eq!(seen.held, most.len());
@@ -158,7 +180,9 @@ mod tests {
     #[test]
     fn what_the_kernel_makes_is_made_anew() {
         let mut seen = Seen::default();
-        for path in ["/proc/uptime", "/sys/kernel/mm/transparent_hugepage/enabled", "/sys/kernel/notes"] {
+        for path in
+            ["/proc/uptime", "/sys/kernel/mm/transparent_hugepage/enabled", "/sys/kernel/notes"]
+        {
             if let Ok(content) = seen.read(Path::new(path)) {
                 assert!(!content.is_empty() && seen.files.is_empty(), "{path}");
             }

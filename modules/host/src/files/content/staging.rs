@@ -18,14 +18,19 @@ impl StagedFiles {
     /// Returns the path at which a program can read `file`: its staged copy, or the file itself if
     /// its directory is not staged.
     pub fn place(&self, file: &Path) -> PathBuf {
-        let found = self.stands.iter().find_map(|(real, stand)| Some(stand.join(file.strip_prefix(real).ok()?)));
+        let found = self
+            .stands
+            .iter()
+            .find_map(|(real, stand)| Some(stand.join(file.strip_prefix(real).ok()?)));
         found.unwrap_or_else(|| file.to_path_buf())
     }
 
     /// Replaces the staged paths in a program's output with the real ones.
     pub fn unmasked(&self, said: &str) -> String {
         let name = |path: &Path| path.display().to_string();
-        self.stands.iter().fold(said.to_string(), |said, (real, stand)| said.replace(&name(stand), &name(real)))
+        self.stands
+            .iter()
+            .fold(said.to_string(), |said, (real, stand)| said.replace(&name(stand), &name(real)))
     }
 }
 
@@ -45,7 +50,10 @@ impl Files<'_> {
             return Ok(StagedFiles { _folder: None, stands: Vec::new() });
         }
         let private = PrivateFolder::new()?;
-        let stands = folders.into_iter().enumerate().map(|(index, real)| (real, private.path().join(index.to_string())));
+        let stands = folders
+            .into_iter()
+            .enumerate()
+            .map(|(index, real)| (real, private.path().join(index.to_string())));
         let stands: Vec<(PathBuf, PathBuf)> = stands.collect();
         for (real, stand) in &stands {
             self.stage_folder(real, stand)?;
@@ -61,7 +69,8 @@ impl Files<'_> {
         }
         let at = self.resolve(path, true)?;
         let nodes = &self.host.overlay.nodes;
-        Ok(nodes.range(at.clone()..).next().is_some_and(|(node, _)| node.starts_with(&at)) || at.ancestors().any(|a| nodes.contains_key(a)))
+        Ok(nodes.range(at.clone()..).next().is_some_and(|(node, _)| node.starts_with(&at))
+            || at.ancestors().any(|a| nodes.contains_key(a)))
     }
 
     /// Recreates the directory `real` at `stand`. Planned files and directories are written out,
@@ -72,7 +81,12 @@ impl Files<'_> {
             let (from, to) = (real.join(&name), stand.join(&name));
             let kind = self.stat(&from)?.map(|stat| stat.kind);
             let made = match kind {
-                Some(kind) if !self.is_planned(&from)? || !matches!(kind, FileKind::File | FileKind::Directory) => symlink(&from, &to),
+                Some(kind)
+                    if !self.is_planned(&from)?
+                        || !matches!(kind, FileKind::File | FileKind::Directory) =>
+                {
+                    symlink(&from, &to)
+                }
                 Some(FileKind::Directory) => {
                     self.stage_folder(&from, &to)?;
                     Ok(())

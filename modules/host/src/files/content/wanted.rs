@@ -71,8 +71,14 @@ pub fn is_shown_digest(shown: &str) -> bool {
 
 /// Parses the hash and size from a displayed digest. Returns `None` for ordinary text.
 pub fn parse_shown_digest(shown: &str) -> Option<(&str, u64)> {
-    let (hash, size) = shown.strip_prefix(digest::CONTENT)?.strip_prefix(':')?.strip_suffix(" bytes)")?.split_once(" (")?;
-    let is_digest = hash.len() == 64 && hash.bytes().all(|byte| byte.is_ascii_hexdigit()) && size.bytes().all(|byte| byte.is_ascii_digit());
+    let (hash, size) = shown
+        .strip_prefix(digest::CONTENT)?
+        .strip_prefix(':')?
+        .strip_suffix(" bytes)")?
+        .split_once(" (")?;
+    let is_digest = hash.len() == 64
+        && hash.bytes().all(|byte| byte.is_ascii_hexdigit())
+        && size.bytes().all(|byte| byte.is_ascii_digit());
     Some((hash, size.parse().ok()?)).filter(|_| is_digest)
 }
 
@@ -84,7 +90,9 @@ mod tests {
     fn digests_are_told_from_texts() {
         let shown = |bytes: &[u8]| told_by_digest(bytes, false).to_string();
         assert!(is_shown_digest(&shown(b"x")) && is_shown_digest(&shown(b"")));
-        for text in ["blake3: x", "blake3:ab (2 bytes)", "the file", "", &format!("{}\n", shown(b"x"))] {
+        for text in
+            ["blake3: x", "blake3:ab (2 bytes)", "the file", "", &format!("{}\n", shown(b"x"))]
+        {
             assert!(!is_shown_digest(text), "{text}");
         }
     }
@@ -92,7 +100,10 @@ mod tests {
     #[test]
     fn names_that_are_no_text_are_told_apart() {
         let name = |bytes: &[u8]| shown_path(Path::new(std::ffi::OsStr::from_bytes(bytes)));
-        assert_eq!((name(b"/a/caf\xe9.txt").as_str(), name("/a/café".as_bytes()).as_str()), ("/a/caf\\xe9.txt", "/a/café"));
+        assert_eq!(
+            (name(b"/a/caf\xe9.txt").as_str(), name("/a/café".as_bytes()).as_str()),
+            ("/a/caf\\xe9.txt", "/a/café")
+        );
         assert_ne!(name(b"\xfe"), name(b"\xff"));
     }
 }

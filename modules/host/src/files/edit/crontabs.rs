@@ -46,10 +46,15 @@ impl Host {
                     return Ok(text.to_string());
                 }
                 match self.query(&Crontab::command(user.as_deref(), "-l")) {
-                    Ok(output) if output.success() => Ok(without_header(&encoding::lossless(&output.stdout))),
+                    Ok(output) if output.success() => {
+                        Ok(without_header(&encoding::lossless(&output.stdout)))
+                    }
                     // `crontab -l` exits with 1 if the user has no crontab.
                     Ok(output) if output.code == 1 => Ok(String::new()),
-                    Ok(output) => Err(output.require("cannot read the crontab").err().unwrap_or_else(|| ModuleError::failed("no crontab"))),
+                    Ok(output) => Err(output
+                        .require("cannot read the crontab")
+                        .err()
+                        .unwrap_or_else(|| ModuleError::failed("no crontab"))),
                     Err(halt) => match self.may_still_come(HostObject::Program("crontab")) {
                         Some(why) => Err(ModuleError::Unknown(format!("the crontab ({why})"))),
                         None => Err(halt),
@@ -61,7 +66,12 @@ impl Host {
 
     /// Sets a crontab's content to `text`, encoded with `encoding::restored`. A cron file is
     /// removed if the text is blank. Returns the backup's path, if one was made.
-    pub fn converge_crontab(&mut self, of: &Crontab, text: &str, backup: bool) -> Result<Option<PathBuf>, ModuleError> {
+    pub fn converge_crontab(
+        &mut self,
+        of: &Crontab,
+        text: &str,
+        backup: bool,
+    ) -> Result<Option<PathBuf>, ModuleError> {
         let before = self.crontab(of)?;
         if before == text {
             return Ok(None);
@@ -75,7 +85,10 @@ impl Host {
                 };
                 let new = self.files().stat_followed(path)?.is_none() && !text.trim().is_empty();
                 let mode = new.then_some(Mode::Bits(0o644));
-                self.files().converge(path, &Desired { entry: Some(entry), mode, follow: true, ..Desired::default() })?;
+                self.files().converge(
+                    path,
+                    &Desired { entry: Some(entry), mode, follow: true, ..Desired::default() },
+                )?;
             }
             Crontab::User(user) => self.install_crontab(user.as_deref(), &before, text)?,
         }
@@ -90,7 +103,12 @@ impl Host {
         self.unrestricted(|host| host.perform(&Crontab::command(user.as_deref(), "-r"))).map(drop)
     }
 
-    fn install_crontab(&mut self, user: Option<&str>, before: &str, text: &str) -> Result<(), ModuleError> {
+    fn install_crontab(
+        &mut self,
+        user: Option<&str>,
+        before: &str,
+        text: &str,
+    ) -> Result<(), ModuleError> {
         if let Some(user) = user
             && self.names().owner(user)? != rustix::process::geteuid().as_raw()
         {
@@ -98,19 +116,30 @@ impl Host {
         }
         let name = Crontab::name(user);
         let action = if before.is_empty() { Action::Create } else { Action::Update };
-        self.record(Change::new(action, KIND, &*name).field("content", encoding::legible(before), encoding::legible(text)));
+        self.record(Change::new(action, KIND, &*name).field(
+            "content",
+            encoding::legible(before),
+            encoding::legible(text),
+        ));
         if !self.is_live() {
             self.overlay().set_state(KIND, &name, Value::str(text));
             return Ok(());
         }
-        let command = Command { stdin: Some(encoding::restored(text)), ..Crontab::command(user, "-") };
+        let command =
+            Command { stdin: Some(encoding::restored(text)), ..Crontab::command(user, "-") };
         if let Some(output) = self.perform(&command)?.filter(|o| !o.success()) {
-            let failure = Failure::new(format!("Failed to install new cronfile: {}", output.errors().trim()));
-            let failure = failure.with("rc", output.code).with("stdout", output.text()).with("stderr", output.errors());
+            let failure =
+                Failure::new(format!("Failed to install new cronfile: {}", output.errors().trim()));
+            let failure = failure
+                .with("rc", output.code)
+                .with("stdout", output.text())
+                .with("stderr", output.errors());
             return Err(failure.into());
         }
         if self.crontab(&Crontab::User(user.map(str::to_string)))? != text {
-            return Err(ModuleError::failed(format!("the crontab of {name} did not converge, though crontab reported no error")));
+            return Err(ModuleError::failed(format!(
+                "the crontab of {name} did not converge, though crontab reported no error"
+            )));
         }
         Ok(())
     }
@@ -123,11 +152,13 @@ impl Host {
         }
         let recorded = self.changes.len();
         self.require_approval()?;
-        let path = self.unrestricted(|host| host.temporary(&std::env::temp_dir(), "crontab", "", false))?;
+        let path =
+            self.unrestricted(|host| host.temporary(&std::env::temp_dir(), "crontab", "", false))?;
         self.changes.truncate(recorded);
         if let Some(path) = &path {
-            std::fs::write(path, encoding::restored(text))
-                .map_err(|e| ModuleError::failed(format!("cannot write {}: {e}", path.display())))?;
+            std::fs::write(path, encoding::restored(text)).map_err(|e| {
+                ModuleError::failed(format!("cannot write {}: {e}", path.display()))
+            })?;
         }
         Ok(path)
     }
@@ -140,7 +171,11 @@ fn without_header(text: &str) -> String {
             || (line.starts_with("# (/tmp/") && line.contains(" installed on "))
             || (line.starts_with("# (") && line.contains("Cron version"))
     };
-    text.split_inclusive('\n').enumerate().filter(|(at, line)| *at > 2 || !header(line)).map(|(_, line)| line).collect()
+    text.split_inclusive('\n')
+        .enumerate()
+        .filter(|(at, line)| *at > 2 || !header(line))
+        .map(|(_, line)| line)
+        .collect()
 }
 
 #[cfg(test)]

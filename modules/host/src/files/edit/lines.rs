@@ -63,7 +63,9 @@ impl Lines {
     /// Fails if `text` is more than one line.
     pub fn set(&mut self, at: usize, text: &str) -> Result<(), ModuleError> {
         let (text, usual, strict) = (one(text)?, self.end, self.strict);
-        if let Some(old) = self.all.get_mut(at).filter(|old| bare(old) != text || strict && old.ends_with("\r\n")) {
+        if let Some(old) =
+            self.all.get_mut(at).filter(|old| bare(old) != text || strict && old.ends_with("\r\n"))
+        {
             let end = &old[bare(old).len()..];
             *old = format!("{text}{}", if end.is_empty() || strict { usual } else { end });
         }
@@ -134,7 +136,8 @@ pub fn refuse_utf16(path: &Path, bytes: &[u8]) -> Result<(), ModuleError> {
     if !bytes.starts_with(&[0xff, 0xfe]) && !bytes.starts_with(&[0xfe, 0xff]) {
         return Ok(());
     }
-    let failure = Failure::new(format!("{} is in UTF-16: lines in UTF-8 would damage it", path.display()));
+    let failure =
+        Failure::new(format!("{} is in UTF-16: lines in UTF-8 would damage it", path.display()));
     Err(failure.hint("give `encoding: utf-16` where the module takes it, or turn the file into UTF-8 with `iconv`").into())
 }
 
@@ -157,7 +160,10 @@ pub fn bare(line: &str) -> &str {
 pub fn one(text: &str) -> Result<&str, ModuleError> {
     let line = bare(text);
     match line.contains(['\n', '\r', '\0']) {
-        true => Err(refused(text, "has to be one line: what follows a line break in it would count by itself")),
+        true => Err(refused(
+            text,
+            "has to be one line: what follows a line break in it would count by itself",
+        )),
         false => Ok(line),
     }
 }
@@ -170,7 +176,9 @@ pub fn one(text: &str) -> Result<&str, ModuleError> {
 pub fn field(text: &str, separates: impl Fn(char) -> bool) -> Result<&str, ModuleError> {
     let line = one(text)?;
     match line.chars().find(|c| separates(*c)) {
-        Some(c) => Err(refused(text, &format!("may not hold {c:?}, which separates the fields of a line"))),
+        Some(c) => {
+            Err(refused(text, &format!("may not hold {c:?}, which separates the fields of a line")))
+        }
         None => Ok(line),
     }
 }
@@ -191,16 +199,22 @@ pub fn word(text: &str) -> Result<&str, ModuleError> {
 /// Returns the failure `a value <why>` for text that cannot be written. `blamed` later replaces
 /// `a value` with the argument's name.
 pub fn refused(text: &str, why: &str) -> ModuleError {
-    Failure { refused: Some(Box::new(Refused(text.to_string()))), ..Failure::new(format!("a value {why}")) }.into()
+    Failure {
+        refused: Some(Box::new(Refused(text.to_string()))),
+        ..Failure::new(format!("a value {why}"))
+    }
+    .into()
 }
 
-/// Rewrites a failure from `refused` to name the module's argument that held the value. Returns other errors unchanged.
+/// Rewrites a failure from `refused` to name the module's argument that held the value. Returns
+/// other errors unchanged.
 pub fn blamed(halt: ModuleError, module: &str, given: &Map) -> ModuleError {
     let ModuleError::Failed(mut failure) = halt else { return halt };
     if let Some(Refused(text)) = failure.refused.take().map(|refused| *refused)
         && let Some(name) = source_argument(&text, given)
     {
-        failure.message = failure.message.replacen("a value", &format!("argument `{name}` of `{module}`"), 1);
+        failure.message =
+            failure.message.replacen("a value", &format!("argument `{name}` of `{module}`"), 1);
     }
     ModuleError::Failed(failure)
 }
@@ -209,7 +223,9 @@ pub fn blamed(halt: ModuleError, module: &str, given: &Map) -> ModuleError {
 /// its line break.
 fn source_argument(text: &str, given: &Map) -> Option<String> {
     let breaks = |part: &str| bare(part).contains(['\n', '\r', '\0']);
-    let named = |is: &dyn Fn(&str) -> bool| given.iter().find(|(_, value)| any(value, is)).map(|(name, _)| name.to_string());
+    let named = |is: &dyn Fn(&str) -> bool| {
+        given.iter().find(|(_, value)| any(value, is)).map(|(name, _)| name.to_string())
+    };
     named(&|part| bare(part) == bare(text))
         .or_else(|| named(&|part| breaks(part) && text.contains(bare(part))))
         .or_else(|| named(&|part| breaks(part)))
@@ -276,19 +292,30 @@ mod tests {
 
     #[test]
     fn a_value_is_one_line_and_one_field() {
-        assert_eq!((one("a\n").unwrap(), one("a\r\n").unwrap(), word("a").unwrap()), ("a", "a", "a"));
+        assert_eq!(
+            (one("a\n").unwrap(), one("a\r\n").unwrap(), word("a").unwrap()),
+            ("a", "a", "a")
+        );
         for text in ["a\nb", "a\n\n", "a\rb", "a\0b"] {
             assert!(why(one(text)).contains("has to be one line"), "{text:?}");
         }
         assert!(why(field("a:b", |c| c == ':')).contains("may not hold ':'"));
-        assert!(why(word("#a")).contains("no comment") && why(word("a b")).contains("may not hold"));
+        assert!(
+            why(word("#a")).contains("no comment") && why(word("a b")).contains("may not hold")
+        );
     }
 
     #[test]
     fn failures_name_the_argument() {
-        let given = Value::from_json(&serde_json::json!({"key": "k", "options": ["x", "a\nb"], "name": "n"}));
+        let given = Value::from_json(
+            &serde_json::json!({"key": "k", "options": ["x", "a\nb"], "name": "n"}),
+        );
         for (text, name) in [("a\nb", "options"), ("a\nb k", "options"), ("k", "key")] {
-            let ModuleError::Failed(failure) = blamed(refused(text, "is wrong"), "m", given.as_map().unwrap()) else { panic!() };
+            let ModuleError::Failed(failure) =
+                blamed(refused(text, "is wrong"), "m", given.as_map().unwrap())
+            else {
+                panic!()
+            };
             assert_eq!(failure.message, format!("argument `{name}` of `m` is wrong"));
         }
     }

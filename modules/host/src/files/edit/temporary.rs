@@ -15,7 +15,13 @@ const MAX_NAME_ATTEMPTS: usize = 100;
 impl Host {
     /// Creates a private temporary file or directory. Returns `None` in a plan, because the name is
     /// not known yet.
-    pub fn temporary(&mut self, within: &Path, prefix: &str, suffix: &str, directory: bool) -> Result<Option<PathBuf>, ModuleError> {
+    pub fn temporary(
+        &mut self,
+        within: &Path,
+        prefix: &str,
+        suffix: &str,
+        directory: bool,
+    ) -> Result<Option<PathBuf>, ModuleError> {
         let pattern = within.join(format!("{prefix}XXXXXXXX{suffix}"));
         let kind = if directory { "directory" } else { "file" };
         self.record(Change::new(Action::Create, kind, pattern.display().to_string()));
@@ -29,12 +35,22 @@ impl Host {
             let path = within.join(format!("{prefix}{random:08x}{suffix}"));
             let made = match directory {
                 true => DirBuilder::new().mode(0o700).create(&path),
-                false => OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path).map(drop),
+                false => OpenOptions::new()
+                    .write(true)
+                    .create_new(true)
+                    .mode(0o600)
+                    .open(&path)
+                    .map(drop),
             };
             match made {
                 Ok(()) => return Ok(Some(path)),
                 Err(e) if e.kind() == ErrorKind::AlreadyExists => {}
-                Err(e) => return Err(ModuleError::failed(format!("cannot make {}: {e}", path.display()))),
+                Err(e) => {
+                    return Err(ModuleError::failed(format!(
+                        "cannot make {}: {e}",
+                        path.display()
+                    )));
+                }
             }
         }
         Err(ModuleError::failed(format!("every name tried in {} is taken", within.display())))
@@ -47,12 +63,17 @@ pub fn into_file(pack: &str) -> String {
     let keep = r#"[ ! -f "$0" ] || { chown "$(stat -c %u:%g -- "$0")" "$new"; chmod "$(stat -c %a -- "$0")" "$new"; } 2>/dev/null"#;
     // Write to a device directly instead of replacing it. Use `mktemp`, because a predictable name
     // could be replaced by a symlink.
-    let new = r#"new=$0; if [ ! -e "$0" ] || [ -f "$0" ]; then new=$(mktemp -- "$0.XXXXXX") || exit; fi"#;
+    let new =
+        r#"new=$0; if [ ! -e "$0" ] || [ -f "$0" ]; then new=$(mktemp -- "$0.XXXXXX") || exit; fi"#;
     // The first status is the program's. A second one means that its output could not be filtered
     // or written.
-    let run = format!(r#"s=$( {{ {{ "$@" 3>&-; echo $? >&3; }} | {{ {pack} >"$new" 3>&- || echo 1 >&3; }}; }} 3>&1 )"#);
+    let run = format!(
+        r#"s=$( {{ {{ "$@" 3>&-; echo $? >&3; }} | {{ {pack} >"$new" 3>&- || echo 1 >&3; }}; }} 3>&1 )"#
+    );
     let failed = r#"for s in $s; do [ "$s" = 0 ] || { [ "$new" = "$0" ] || rm -f -- "$new"; exit "$s"; }; done"#;
-    format!(r#"umask 077; {new}; {run}; {failed}; [ "$new" = "$0" ] || {{ {keep}; mv -f -- "$new" "$0"; }}"#)
+    format!(
+        r#"umask 077; {new}; {run}; {failed}; [ "$new" = "$0" ] || {{ {keep}; mv -f -- "$new" "$0"; }}"#
+    )
 }
 
 /// Returns a shell script that has the program `"$@"` fill the directory `$0` through `--file`,
@@ -69,7 +90,8 @@ mv -- "$new" "$0" || exit; [ -z "$old" ] || rm -rf -- "$old""#
 /// Writes a scratch file directly, bypassing the overlay and change tracking, for example for a
 /// program that only accepts files.
 pub fn write(path: &Path, content: &[u8]) -> Result<(), ModuleError> {
-    std::fs::write(path, content).map_err(|e| ModuleError::failed(format!("cannot write {}: {e}", path.display())))
+    std::fs::write(path, content)
+        .map_err(|e| ModuleError::failed(format!("cannot write {}: {e}", path.display())))
 }
 
 #[cfg(test)]
@@ -86,7 +108,19 @@ mod tests {
         std::fs::set_permissions(bench.path("f"), PermissionsExt::from_mode(0o640)).unwrap();
         let (line, old, new) = (into_file("cat"), bench.path("f"), bench.path("new"));
         let mut run = |to: &std::path::Path, program: &str| {
-            bench.host.query(&Command::new(["sh", "-c", &line, &to.to_string_lossy(), "sh", "-c", program])).expect("an answer").success()
+            bench
+                .host
+                .query(&Command::new([
+                    "sh",
+                    "-c",
+                    &line,
+                    &to.to_string_lossy(),
+                    "sh",
+                    "-c",
+                    program,
+                ]))
+                .expect("an answer")
+                .success()
         };
         assert!(!run(&old, "echo half; false"));
         assert_eq!(std::fs::read(&old).unwrap(), b"old");

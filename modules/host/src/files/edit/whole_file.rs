@@ -63,11 +63,18 @@ impl Host {
             content = "(known after apply)\n".into();
             self.foresee("made file", &path.display().to_string(), Value::Bool(true));
         }
-        self.with_hidden_content(&format!("(made by {by})"), |host| host.edit(path, Content::of(content), desired, backup, None))
+        self.with_hidden_content(&format!("(made by {by})"), |host| {
+            host.edit(path, Content::of(content), desired, backup, None)
+        })
     }
 
-    /// Runs `write` so that its changes show `placeholder` instead of file content, both in plans and when an apply checks them.
-    pub fn with_hidden_content<T>(&mut self, placeholder: &str, write: impl FnOnce(&mut Host) -> T) -> T {
+    /// Runs `write` so that its changes show `placeholder` instead of file content, both in plans
+    /// and when an apply checks them.
+    pub fn with_hidden_content<T>(
+        &mut self,
+        placeholder: &str,
+        write: impl FnOnce(&mut Host) -> T,
+    ) -> T {
         let from = self.changes().len();
         self.set_content_placeholder(Some(placeholder.to_owned()));
         let result = write(self);
@@ -78,10 +85,19 @@ impl Host {
 
     /// Rolls a file back to the content `before`, or removes it if that is `None`, after the new
     /// content turned out to be invalid. Does nothing in a plan.
-    pub fn put_back(&mut self, path: &Path, before: Option<LargeContent>) -> Result<(), ModuleError> {
+    pub fn put_back(
+        &mut self,
+        path: &Path,
+        before: Option<LargeContent>,
+    ) -> Result<(), ModuleError> {
         let entry = before.map_or(Entry::Absent, |content| Entry::File(Content::of(content)));
         if self.is_live() {
-            self.unrestricted(|host| host.files().converge(path, &Desired { entry: Some(entry), follow: true, ..Desired::default() }))?;
+            self.unrestricted(|host| {
+                host.files().converge(
+                    path,
+                    &Desired { entry: Some(entry), follow: true, ..Desired::default() },
+                )
+            })?;
         }
         Ok(())
     }
@@ -89,14 +105,20 @@ impl Host {
     /// Returns true if a program will generate this file during apply, so that the plan does not
     /// know its content.
     pub fn is_to_be_made(&mut self, path: &Path) -> bool {
-        self.remembered("made file", &path.display().to_string()).is_some() && !matches!(self.files().stat(path), Ok(None))
+        self.remembered("made file", &path.display().to_string()).is_some()
+            && !matches!(self.files().stat(path), Ok(None))
     }
 
-    /// Appends Ansible's `ownership, perms or SE linux context changed` to an edit's message if a recorded update changes mode, owner,
-    /// group or attributes.
+    /// Appends Ansible's `ownership, perms or SE linux context changed` to an edit's message if a
+    /// recorded update changes mode, owner, group or attributes.
     pub fn with_attributes(&self, message: String) -> String {
-        let attribute = |field: &Field| matches!(field.name.as_str(), "mode" | "owner" | "group" | "attributes");
-        let changed = self.changes().iter().any(|change| change.action == Action::Update && change.fields.iter().any(attribute));
+        let attribute = |field: &Field| {
+            matches!(field.name.as_str(), "mode" | "owner" | "group" | "attributes")
+        };
+        let changed = self
+            .changes()
+            .iter()
+            .any(|change| change.action == Action::Update && change.fields.iter().any(attribute));
         match (changed, message.is_empty()) {
             (false, _) => message,
             (true, true) => ATTRIBUTES_CHANGED_MESSAGE.to_string(),
@@ -110,7 +132,9 @@ impl Host {
         }
         Ok(match content {
             Content::Bytes(bytes) => self.files().bulk(path)?.as_ref() != Some(bytes),
-            Content::Blob(hash) => self.files().digest(path, digest::CONTENT)?.as_ref() != Some(hash),
+            Content::Blob(hash) => {
+                self.files().digest(path, digest::CONTENT)?.as_ref() != Some(hash)
+            }
         })
     }
 

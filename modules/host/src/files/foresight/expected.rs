@@ -32,7 +32,11 @@ impl Files<'_> {
     ///
     /// # Errors
     /// Returns `ModuleError::Unknown` if the module is not running under `Host::guess`.
-    pub(in crate::files) fn guess(&mut self, at: &Path, by: &str) -> Result<Option<Stat>, ModuleError> {
+    pub(in crate::files) fn guess(
+        &mut self,
+        at: &Path,
+        by: &str,
+    ) -> Result<Option<Stat>, ModuleError> {
         let is_above = self.must_be_directory(at);
         let Some(guesses) = &mut self.host.guesses else {
             return Err(ModuleError::Unknown(format!("{} may be made by {by}", at.display())));
@@ -48,8 +52,22 @@ impl Files<'_> {
         };
         guesses.paths.insert(at.to_path_buf(), by.to_owned());
         let mode = if is_above { 0o755 } else { 0o644 };
-        let (inode, device, device_type, blocks, links, times) = (0, 0, 0, (0, 4096), 1, (0.0, 0.0, 0.0));
-        Ok(Some(Stat { kind, mode, uid: 0, gid: 0, size: 0, inode, device, device_type, blocks, links, times, target: None }))
+        let (inode, device, device_type, blocks, links, times) =
+            (0, 0, 0, (0, 4096), 1, (0.0, 0.0, 0.0));
+        Ok(Some(Stat {
+            kind,
+            mode,
+            uid: 0,
+            gid: 0,
+            size: 0,
+            inode,
+            device,
+            device_type,
+            blocks,
+            links,
+            times,
+            target: None,
+        }))
     }
 
     /// Returns true if the plan only assumes that a path exists.
@@ -57,27 +75,43 @@ impl Files<'_> {
     /// # Errors
     /// Fails on an I/O error.
     pub(in crate::files) fn is_assumed(&self, at: &Path) -> Result<bool, ModuleError> {
-        Ok(self.host.guesses.as_ref().is_some_and(|guesses| guesses.paths.contains_key(at)) && self.look(at)?.is_none())
+        Ok(self.host.guesses.as_ref().is_some_and(|guesses| guesses.paths.contains_key(at))
+            && self.look(at)?.is_none())
     }
 
     /// Returns true if the plan cannot tell whether a new path's parent directory has the setgid
     /// bit, because an earlier task may create both.
     pub(in crate::files) fn may_inherit_group(&self, at: &Path) -> bool {
-        let is_guessed = self.host.guesses.as_ref().is_some_and(|guesses| guesses.paths.contains_key(at));
-        is_guessed && at.parent().and_then(|parent| self.supposed(parent)).is_some_and(|supposed| supposed.mode)
+        let is_guessed =
+            self.host.guesses.as_ref().is_some_and(|guesses| guesses.paths.contains_key(at));
+        is_guessed
+            && at
+                .parent()
+                .and_then(|parent| self.supposed(parent))
+                .is_some_and(|supposed| supposed.mode)
     }
 
-    /// Returns true if a path must be a directory, because the plan has or assumes something below it.
+    /// Returns true if a path must be a directory, because the plan has or assumes something below
+    /// it.
     fn must_be_directory(&self, at: &Path) -> bool {
         let Some(guesses) = &self.host.guesses else { return false };
         guesses.directories.contains(at)
-            || guesses.asked.range(at.to_path_buf()..).take_while(|other| other.starts_with(at)).any(|other| other != at)
+            || guesses
+                .asked
+                .range(at.to_path_buf()..)
+                .take_while(|other| other.starts_with(at))
+                .any(|other| other != at)
             || self.has_planned_entries(at)
     }
 
     /// Returns true if earlier tasks of the plan create something below a path.
     pub(in crate::files) fn has_planned_entries(&self, at: &Path) -> bool {
-        let mut planned = self.host.overlay.nodes.range(at.to_path_buf()..).take_while(|(other, _)| other.starts_with(at));
+        let mut planned = self
+            .host
+            .overlay
+            .nodes
+            .range(at.to_path_buf()..)
+            .take_while(|(other, _)| other.starts_with(at));
         planned.any(|(other, node)| other != at && node.is_some())
     }
 
@@ -87,19 +121,27 @@ impl Files<'_> {
     /// # Errors
     /// Returns `ModuleError::Unknown` if the content is uncertain and the module is not running
     /// under `Host::guess`.
-    pub(in crate::files) fn known_part(&mut self, at: &Path) -> Result<Option<LargeContent>, ModuleError> {
+    pub(in crate::files) fn known_part(
+        &mut self,
+        at: &Path,
+    ) -> Result<Option<LargeContent>, ModuleError> {
         if self.host.live {
             return Ok(None);
         }
         let open = self.host.overlay.open.get(at).cloned();
         let Some(guesses) = &mut self.host.guesses else {
             return match open {
-                Some(why) => Err(ModuleError::Unknown(format!("what {} holds depends on {why}", at.display()))),
+                Some(why) => Err(ModuleError::Unknown(format!(
+                    "what {} holds depends on {why}",
+                    at.display()
+                ))),
                 None => Ok(None),
             };
         };
         let Some(by) = open.or_else(|| {
-            guesses.paths.get(at).cloned().filter(|_| matches!(self.host.overlay.say(at), OverlayEntry::Nothing | OverlayEntry::Missing))
+            guesses.paths.get(at).cloned().filter(|_| {
+                matches!(self.host.overlay.say(at), OverlayEntry::Nothing | OverlayEntry::Missing)
+            })
         }) else {
             return Ok(None);
         };
@@ -116,7 +158,12 @@ impl Files<'_> {
 
     /// Returns what a change displays for a partly known file: an unknown old value and, if the
     /// file is assumed to exist, the added lines. Returns `None` if the content is fully known.
-    pub(in crate::files) fn shown_part(&self, at: &Path, known: &[u8], after: &[u8]) -> Option<Part> {
+    pub(in crate::files) fn shown_part(
+        &self,
+        at: &Path,
+        known: &[u8],
+        after: &[u8],
+    ) -> Option<Part> {
         let guesses = self.host.guesses.as_ref()?;
         let by = guesses.parts.get(at)?;
         let before = Value::unknown(format!("what {} holds depends on {by}", at.display()));
@@ -129,8 +176,8 @@ impl Files<'_> {
         Some((before, (guesses.how == Assumption::There).then(shown)))
     }
 
-    /// In a plan, returns which of a path's mode, owner and group are only assumed, and what may have set them. Returns `None` if all are
-    /// known.
+    /// In a plan, returns which of a path's mode, owner and group are only assumed, and what may
+    /// have set them. Returns `None` if all are known.
     pub(in crate::files) fn supposed(&self, at: &Path) -> Option<Supposed> {
         if self.host.live {
             return None;
@@ -139,12 +186,16 @@ impl Files<'_> {
             return node.supposed.clone();
         }
         let guesses = self.host.guesses.as_ref()?;
-        let by = guesses.paths.get(at).filter(|_| guesses.how == Assumption::There || self.must_be_directory(at))?.clone();
+        let by = guesses
+            .paths
+            .get(at)
+            .filter(|_| guesses.how == Assumption::There || self.must_be_directory(at))?
+            .clone();
         Some(Supposed { by, mode: true, owner: true, group: true })
     }
 
-    /// In a plan, returns the earlier task that may have created the step's path, or the rest of its content, if any. Must be called before
-    /// the step is stored in the overlay.
+    /// In a plan, returns the earlier task that may have created the step's path, or the rest of
+    /// its content, if any. Must be called before the step is stored in the overlay.
     pub(in crate::files) fn brought_by(&self, step: &Step) -> Option<Origin> {
         if self.host.live {
             return None;
@@ -156,26 +207,38 @@ impl Files<'_> {
             OverlayEntry::Missing => false,
             _ => !guesses.paths.contains_key(&step.at),
         };
-        if let Some(by) = guesses.filter(|guesses| is_there(guesses)).and_then(|guesses| guesses.parts.get(&step.at)) {
+        if let Some(by) = guesses
+            .filter(|guesses| is_there(guesses))
+            .and_then(|guesses| guesses.parts.get(&step.at))
+        {
             return Some(Origin { by: by.clone(), is_rest: true });
         }
         let guessed = guesses.and_then(|guesses| guesses.paths.get(&step.at)).map(String::as_str);
         // A directory that the plan assumed to be new may already exist and contain this entry.
         let presumed = || {
             let overlay = &self.host.overlay;
-            let is_new = step.change.action == Action::Create && step.at.ancestors().any(|above| overlay.presumed.contains(above));
+            let is_new = step.change.action == Action::Create
+                && step.at.ancestors().any(|above| overlay.presumed.contains(above));
             if is_new { overlay.plausible_maker_since(0, &step.at) } else { None }
         };
         guessed.or_else(presumed).map(|by| Origin { by: by.to_owned(), is_rest: false })
     }
 
-    /// Returns the step's change with its old values marked unknown if `by` may have created the path, and records in the overlay what
-    /// stays uncertain. Must be called after the step is stored there.
-    pub(in crate::files) fn marked(&mut self, step: &Step, Origin { by, is_rest }: Origin) -> Change {
+    /// Returns the step's change with its old values marked unknown if `by` may have created the
+    /// path, and records in the overlay what stays uncertain. Must be called after the step is
+    /// stored there.
+    pub(in crate::files) fn marked(
+        &mut self,
+        step: &Step,
+        Origin { by, is_rest }: Origin,
+    ) -> Change {
         let mut change = step.change.clone();
-        let is_part = self.host.guesses.as_ref().is_some_and(|guesses| guesses.how == Assumption::There);
+        let is_part =
+            self.host.guesses.as_ref().is_some_and(|guesses| guesses.how == Assumption::There);
         for field in change.fields.iter_mut().filter(|_| !is_rest) {
-            if matches!(field.before, Value::Null) || matches!(change.action, Action::Create | Action::Delete) {
+            if matches!(field.before, Value::Null)
+                || matches!(change.action, Action::Create | Action::Delete)
+            {
                 field.before = Value::unknown(format!("{} may be made by {by}", step.at.display()));
             }
         }
@@ -184,7 +247,8 @@ impl Files<'_> {
                 node.kind = NodeKind::File(LargeContent::default());
             }
             if !is_rest {
-                node.supposed = Some(Supposed { by: by.clone(), mode: true, owner: true, group: true });
+                node.supposed =
+                    Some(Supposed { by: by.clone(), mode: true, owner: true, group: true });
             }
             if is_part && matches!(node.kind, NodeKind::File(_)) {
                 self.host.overlay.open.insert(step.at.clone(), by.clone());
@@ -194,7 +258,8 @@ impl Files<'_> {
         change
     }
 
-    /// Marks as certain, in the overlay, the assumed mode, owner and group of a path that `desired` sets.
+    /// Marks as certain, in the overlay, the assumed mode, owner and group of a path that `desired`
+    /// sets.
     pub(in crate::files) fn declare_attributes(&mut self, at: &Path, desired: &Desired) {
         if let Some(Some(node)) = self.host.overlay.nodes.get_mut(at)
             && let Some(supposed) = &mut node.supposed
@@ -208,19 +273,34 @@ impl Files<'_> {
         }
     }
 
-    /// Returns which attributes of a planned path are only assumed, and true if its content is unknown until apply.
+    /// Returns which attributes of a planned path are only assumed, and true if its content is
+    /// unknown until apply.
     pub(crate) fn uncertain(&mut self, path: &Path) -> (Supposed, bool) {
         let at = self.resolve(path, false).unwrap_or_else(|_| path.to_path_buf());
-        (self.supposed(&at).unwrap_or_default(), !self.host.live && self.host.overlay.open.contains_key(&at))
+        (
+            self.supposed(&at).unwrap_or_default(),
+            !self.host.live && self.host.overlay.open.contains_key(&at),
+        )
     }
 
     /// Returns a possible content change for a partly known file whose known part the task leaves
     /// unchanged; only the apply can tell whether it changes. Returns `None` if there is no such
     /// uncertainty.
-    pub(in crate::files) fn left_open(&mut self, path: &Path, desired: &Desired) -> Result<Option<Change>, ModuleError> {
+    pub(in crate::files) fn left_open(
+        &mut self,
+        path: &Path,
+        desired: &Desired,
+    ) -> Result<Option<Change>, ModuleError> {
         let at = self.resolve(path, desired.follow)?;
-        let Some(guesses) = self.host.guesses.as_ref().filter(|guesses| guesses.how == Assumption::There) else { return Ok(None) };
-        let (Some(by), Some(Entry::File(_))) = (guesses.parts.get(&at).cloned(), &desired.entry) else { return Ok(None) };
+        let Some(guesses) =
+            self.host.guesses.as_ref().filter(|guesses| guesses.how == Assumption::There)
+        else {
+            return Ok(None);
+        };
+        let (Some(by), Some(Entry::File(_))) = (guesses.parts.get(&at).cloned(), &desired.entry)
+        else {
+            return Ok(None);
+        };
         let is_known = matches!(self.host.overlay.say(&at), OverlayEntry::There(node) if matches!(&node.kind, NodeKind::File(bytes) if !bytes.is_empty()));
         let unknown = Value::unknown(format!("what {} holds depends on {by}", at.display()));
         let after = match &guesses.told {
@@ -229,9 +309,11 @@ impl Files<'_> {
             None if is_known => return Ok(None),
             None => unknown.clone(),
         };
-        let mut change = Change::new(Action::Update, "file", crate::files::shown_path(path)).field("content", unknown, after);
+        let mut change = Change::new(Action::Update, "file", crate::files::shown_path(path))
+            .field("content", unknown, after);
         change.fields.iter_mut().for_each(|field| field.partial = Some(Partial::Lines));
-        change.brought_by = Some(by).filter(|_| !matches!(self.host.overlay.say(&at), OverlayEntry::There(_)));
+        change.brought_by =
+            Some(by).filter(|_| !matches!(self.host.overlay.say(&at), OverlayEntry::There(_)));
         Ok(Some(change))
     }
 }
@@ -244,16 +326,24 @@ impl Host {
         for change in changes {
             let (kind, name) = (change.kind.clone(), change.name.clone());
             for field in &mut change.fields {
-                let at = self.files().followed(Path::new(&name)).ok().filter(|_| kind == "file" && field.name == "content");
+                let at = self
+                    .files()
+                    .followed(Path::new(&name))
+                    .ok()
+                    .filter(|_| kind == "file" && field.name == "content");
                 let text = at.as_ref().and_then(|at| self.planned_text(at));
                 let has_gap = |text: &str| text.contains(GAP);
-                if !field.after.as_str().is_some_and(has_gap) && !text.as_deref().is_some_and(has_gap) {
+                if !field.after.as_str().is_some_and(has_gap)
+                    && !text.as_deref().is_some_and(has_gap)
+                {
                     continue;
                 }
                 field.partial.get_or_insert(Partial::Gaps);
                 // Secrets in a new file's text are already redacted. An existing file's old content
                 // may contain others.
-                if let Some(text) = text.filter(|_| field.after.has_secret() && matches!(field.before, Value::Null)) {
+                if let Some(text) =
+                    text.filter(|_| field.after.has_secret() && matches!(field.before, Value::Null))
+                {
                     field.after = text.into();
                 }
                 // Later tasks can see that the file exists, but not its content.
@@ -265,7 +355,9 @@ impl Host {
     /// Returns the text that the plan has written to a resolved path.
     fn planned_text(&self, at: &Path) -> Option<String> {
         match self.overlay.say(at) {
-            OverlayEntry::There(Node { kind: NodeKind::File(bytes), .. }) => String::from_utf8(bytes.to_vec()).ok(),
+            OverlayEntry::There(Node { kind: NodeKind::File(bytes), .. }) => {
+                String::from_utf8(bytes.to_vec()).ok()
+            }
             _ => None,
         }
     }
@@ -293,8 +385,17 @@ mod tests {
 
     #[test]
     fn lines_that_are_new() {
-        for (known, after, new) in [("", "a\nb\n", "a\nb\n"), ("a\n", "a\nb\n", "b\n"), ("a\n", "a\na\n", "a\n"), ("a\nb\n", "b\n", "")] {
-            assert_eq!(new_lines(known.as_bytes(), after.as_bytes()), new.as_bytes(), "{known:?} {after:?}");
+        for (known, after, new) in [
+            ("", "a\nb\n", "a\nb\n"),
+            ("a\n", "a\nb\n", "b\n"),
+            ("a\n", "a\na\n", "a\n"),
+            ("a\nb\n", "b\n", ""),
+        ] {
+            assert_eq!(
+                new_lines(known.as_bytes(), after.as_bytes()),
+                new.as_bytes(),
+                "{known:?} {after:?}"
+            );
         }
     }
 }

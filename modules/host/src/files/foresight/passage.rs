@@ -33,7 +33,8 @@ impl Host {
         done
     }
 
-    /// Clears the caches of `pass_through` after a change, unless it concerns a regular file other than the account databases.
+    /// Clears the caches of `pass_through` after a change, unless it concerns a regular file other
+    /// than the account databases.
     pub(crate) fn mind_passage(&mut self, change: &Change) {
         let is_plain = |change: &Change| {
             let name = Path::new(&change.name).file_name().unwrap_or_default();
@@ -60,15 +61,22 @@ impl Host {
 impl Files<'_> {
     /// Returns the resolved parent directory and the file name of `path`, if `pass_through` has
     /// cached that parent.
-    pub(in crate::files) fn known_folder<'p>(&self, path: &'p Path) -> Option<(PathBuf, &'p std::ffi::OsStr)> {
+    pub(in crate::files) fn known_folder<'p>(
+        &self,
+        path: &'p Path,
+    ) -> Option<(PathBuf, &'p std::ffi::OsStr)> {
         let known = self.host.current.get::<Passage>()?.folder.borrow();
         let (folder, at) = known.as_ref()?;
         (path.parent()? == folder).then(|| Some((at.clone(), path.file_name()?)))?
     }
 
-    /// Caches the parent of `at` as the resolved parent of the absolute `path` while `pass_through` runs.
+    /// Caches the parent of `at` as the resolved parent of the absolute `path` while `pass_through`
+    /// runs.
     pub(in crate::files) fn know_folder(&self, path: &Path, at: &Path) {
-        let Some(passage) = self.host.current.get::<Passage>().filter(|_| path.is_absolute()) else { return };
+        let Some(passage) = self.host.current.get::<Passage>().filter(|_| path.is_absolute())
+        else {
+            return;
+        };
         if let (Some(folder), Some(at), Some(_)) = (path.parent(), at.parent(), path.file_name()) {
             *passage.folder.borrow_mut() = Some((folder.to_owned(), at.to_owned()));
         }
@@ -96,7 +104,10 @@ mod tests {
             host.files().converge(&folder, &put(Entry::Link(other.clone()))).unwrap();
             host.files().converge(&folder.join("c"), &text()).unwrap();
             assert_eq!(host.files().followed(&folder.join("c")).unwrap(), other.join("c"));
-            assert!(host.files().stat(&folder.join("a")).unwrap().is_none() && host.files().stat(&other.join("c")).unwrap().is_some());
+            assert!(
+                host.files().stat(&folder.join("a")).unwrap().is_none()
+                    && host.files().stat(&other.join("c")).unwrap().is_some()
+            );
         });
         assert!(bench.host.current.get::<Passage>().is_none());
     }
@@ -109,7 +120,8 @@ mod tests {
         bench.host.pass_through(|host| {
             let name = host.names().user_name(0).unwrap();
             assert_eq!(host.known_name("passwd", 0), Some(name.clone()));
-            let desired = Desired { entry: Some(Entry::File(Content::of("x"))), ..Desired::default() };
+            let desired =
+                Desired { entry: Some(Entry::File(Content::of("x"))), ..Desired::default() };
             host.files().converge(&folder.join("file"), &desired).unwrap();
             assert_eq!(host.known_name("passwd", 0), Some(name));
             host.files().converge(&folder.join("passwd"), &desired).unwrap();

@@ -18,21 +18,33 @@ use std::path::{Path, PathBuf};
 const IMMUTABLE_OR_APPEND_ONLY: u32 = 0x10 | 0x20;
 
 impl Files<'_> {
-    /// Fails in a plan with the error that the apply would get for this step (permissions, read-only mount, immutable file), unless an
-    /// earlier task may have made it possible.
-    pub(in crate::files) fn require_possible(&mut self, step: &Step, before: Option<&Stat>) -> Result<(), ModuleError> {
+    /// Fails in a plan with the error that the apply would get for this step (permissions,
+    /// read-only mount, immutable file), unless an earlier task may have made it possible.
+    pub(in crate::files) fn require_possible(
+        &mut self,
+        step: &Step,
+        before: Option<&Stat>,
+    ) -> Result<(), ModuleError> {
         // An earlier task may remove the obstacle.
         if self.host.overlay.maker_of(HostObject::Path(&step.at)).is_some() {
             return Ok(());
         }
-        let is_tree = matches!(step.act, Act::Remove) && before.is_some_and(|stat| stat.inode != 0 && stat.kind == FileKind::Directory);
+        let is_tree = matches!(step.act, Act::Remove)
+            && before.is_some_and(|stat| stat.inode != 0 && stat.kind == FileKind::Directory);
         // The plan may have changed the attributes.
-        let as_found = |path: &PathBuf| matches!(self.host.overlay.say(path), OverlayEntry::Nothing);
-        if let Some(fixed) = Some(&step.at).filter(|_| is_tree).and_then(|at| remove::fixed_in(at)).filter(as_found) {
+        let as_found =
+            |path: &PathBuf| matches!(self.host.overlay.say(path), OverlayEntry::Nothing);
+        if let Some(fixed) =
+            Some(&step.at).filter(|_| is_tree).and_then(|at| remove::fixed_in(at)).filter(as_found)
+        {
             return Err(failed(step.act.doing(), &step.at, &remove::refusal(&fixed)));
         }
         match self.predicted_errno(step, before) {
-            Some(why) => Err(failed(step.act.doing(), &step.at, &io::Error::from_raw_os_error(why.raw_os_error()))),
+            Some(why) => Err(failed(
+                step.act.doing(),
+                &step.at,
+                &io::Error::from_raw_os_error(why.raw_os_error()),
+            )),
             None => Ok(()),
         }
     }
@@ -42,7 +54,8 @@ impl Files<'_> {
     fn predicted_errno(&self, step: &Step, before: Option<&Stat>) -> Option<Errno> {
         let Step { at, change, act, attributes } = step;
         let dresses = matches!(act, Act::SetAttributes { .. });
-        let above = at.parent().filter(|above| !dresses && above.is_dir() && self.is_preexisting(above));
+        let above =
+            at.parent().filter(|above| !dresses && above.is_dir() && self.is_preexisting(above));
         // Only existing entries can block the step, although the plan may have changed their
         // attributes. Entries that the plan created are modifiable.
         let there = before.filter(|stat| stat.inode != 0);
@@ -50,7 +63,9 @@ impl Files<'_> {
         if !mounts && [above, there.map(|_| at.as_path())].into_iter().flatten().any(is_read_only) {
             return Some(Errno::ROFS);
         }
-        let is_fixed = |path: &Path, stat: &Stat| self.flags(path, stat).is_some_and(|flags| flags & IMMUTABLE_OR_APPEND_ONLY != 0);
+        let is_fixed = |path: &Path, stat: &Stat| {
+            self.flags(path, stat).is_some_and(|flags| flags & IMMUTABLE_OR_APPEND_ONLY != 0)
+        };
         // The attributes themselves can always be changed.
         let only_flags = dresses && change.fields.iter().all(|field| field.name == "attributes");
         if there.is_some_and(|stat| !only_flags && is_fixed(at, stat)) {
@@ -65,8 +80,9 @@ impl Files<'_> {
         if !user.is_root() {
             // Only root can change a file's owner, or modify another user's file.
             let owner = there.map_or(user.as_raw(), |stat| stat.uid);
-            let others =
-                dresses && owner != user.as_raw() && change.fields.iter().any(|field| field.name == "mode" || field.name == "group");
+            let others = dresses
+                && owner != user.as_raw()
+                && change.fields.iter().any(|field| field.name == "mode" || field.name == "group");
             if others || attributes.uid != if dresses { owner } else { user.as_raw() } {
                 return Some(Errno::PERM);
             }
@@ -77,8 +93,10 @@ impl Files<'_> {
         if replaces && !mounts && there.is_some() && is_mounted(at) {
             return Some(Errno::BUSY);
         }
-        let refused =
-            |above: &Path| rustix::fs::accessat(CWD, above, Access::WRITE_OK | Access::EXEC_OK, AtFlags::EACCESS) == Err(Errno::ACCESS);
+        let refused = |above: &Path| {
+            rustix::fs::accessat(CWD, above, Access::WRITE_OK | Access::EXEC_OK, AtFlags::EACCESS)
+                == Err(Errno::ACCESS)
+        };
         // The plan may have changed the directory's owner or mode.
         let as_found = |above: &Path| matches!(self.host.overlay.say(above), OverlayEntry::Nothing);
         folder.filter(|(above, _)| as_found(above) && refused(above)).map(|_| Errno::ACCESS)

@@ -15,7 +15,9 @@ impl Host {
     /// a noun phrase. If the path has a trailing `/`, `what` may also create anything below it.
     /// Without a path, it may create anything at all.
     pub fn leave_open(&mut self, path: Option<&str>, what: &str) {
-        let Some(written) = path else { return self.overlay.add_maker(what, PossibleEffects::Anything) };
+        let Some(written) = path else {
+            return self.overlay.add_maker(what, PossibleEffects::Anything);
+        };
         let path = self.expand_home(written);
         // Use the path as written if it cannot be resolved.
         let at = self.files().followed(&path).unwrap_or(path);
@@ -29,12 +31,23 @@ impl Host {
     ///
     /// # Errors
     /// See [`Files::converge`](crate::Files::converge).
-    pub fn foresee_file(&mut self, path: &Path, desired: Desired, why: &str) -> Result<(), ModuleError> {
+    pub fn foresee_file(
+        &mut self,
+        path: &Path,
+        desired: Desired,
+        why: &str,
+    ) -> Result<(), ModuleError> {
         let from = self.changes.len();
         let entry = Some(Entry::File(Content::of(format!("{GAP}\n"))));
         self.files().converge(path, &Desired { entry, ..desired })?;
         let at = self.files().followed(path)?;
-        for field in self.changes.iter_mut().skip(from).flat_map(|change| &mut change.fields).filter(|field| field.name == "content") {
+        for field in self
+            .changes
+            .iter_mut()
+            .skip(from)
+            .flat_map(|change| &mut change.fields)
+            .filter(|field| field.name == "content")
+        {
             field.after = Value::unknown(why);
         }
         self.overlay.open.insert(at, why.to_owned());
@@ -48,7 +61,12 @@ impl Host {
     /// Fails on an I/O error.
     pub fn foresee_below(&mut self, path: &Path, what: &str) -> Result<(), ModuleError> {
         let at = self.files().followed(path)?;
-        let Some(by) = self.overlay.maker_of(HostObject::Path(&at.join("*"))).map(str::to_owned).filter(|_| self.supposes()) else {
+        let Some(by) = self
+            .overlay
+            .maker_of(HostObject::Path(&at.join("*")))
+            .map(str::to_owned)
+            .filter(|_| self.supposes())
+        else {
             return Ok(());
         };
         let change = Change::new(Action::Update, "directory", shown_path(path));
@@ -59,15 +77,27 @@ impl Host {
     /// Replaces the directory at `path` with an empty one in the plan's overlay, as mounting or
     /// unmounting there does. `filled_by` is a noun phrase for the source of any unknown contents
     /// that will appear in it.
-    pub fn replace_directory(&mut self, path: &Path, filled_by: Option<&str>) -> Result<(), ModuleError> {
+    pub fn replace_directory(
+        &mut self,
+        path: &Path,
+        filled_by: Option<&str>,
+    ) -> Result<(), ModuleError> {
         let at = self.files().followed(path)?;
         let (mode, uid, gid, times) = match self.files().look(&at)? {
             Some(stat) => (stat.mode, stat.uid, stat.gid, (stat.times.0, stat.times.1)),
             None => (0o755, 0, 0, (0.0, 0.0)),
         };
-        let supposed = filled_by.map(|by| Supposed { by: by.to_owned(), mode: true, owner: true, group: true });
+        let supposed = filled_by.map(|by| Supposed {
+            by: by.to_owned(),
+            mode: true,
+            owner: true,
+            group: true,
+        });
         self.overlay.remove(&at);
-        self.overlay.put(at.clone(), Node { kind: NodeKind::Directory, mode, uid, gid, times, flags: None, supposed });
+        self.overlay.put(
+            at.clone(),
+            Node { kind: NodeKind::Directory, mode, uid, gid, times, flags: None, supposed },
+        );
         if let Some(by) = filled_by {
             self.overlay.add_maker(by, PossibleEffects::Within(at));
         }
@@ -77,7 +107,11 @@ impl Host {
     /// In a plan, runs `work` with an assumption about paths that earlier tasks may create, instead
     /// of failing as unknown. `how` selects whether they are assumed to exist. Discards previously
     /// recorded changes, and rolls the overlay back if `work` fails.
-    pub fn guess<T>(&mut self, how: Assumption, work: impl FnOnce(&mut Host) -> Result<T, ModuleError>) -> Result<T, ModuleError> {
+    pub fn guess<T>(
+        &mut self,
+        how: Assumption,
+        work: impl FnOnce(&mut Host) -> Result<T, ModuleError>,
+    ) -> Result<T, ModuleError> {
         let before = self.overlay.clone();
         self.drop_changes();
         self.guesses = Some(Guesses::new(how));
@@ -101,8 +135,8 @@ impl Host {
         done
     }
 
-    /// Returns true if the module runs under `guess`, and so makes assumptions about what earlier tasks may create instead of failing as
-    /// unknown.
+    /// Returns true if the module runs under `guess`, and so makes assumptions about what earlier
+    /// tasks may create instead of failing as unknown.
     pub fn supposes(&self) -> bool {
         self.guesses.is_some()
     }
@@ -128,7 +162,8 @@ impl Host {
         change
     }
 
-    /// Returns how many assumptions this module run has made about uncertain things, or `None` if it does not run under `guess`.
+    /// Returns how many assumptions this module run has made about uncertain things, or `None` if
+    /// it does not run under `guess`.
     pub fn taken(&self) -> Option<usize> {
         self.guesses.as_ref().map(|guesses| guesses.taken)
     }
@@ -139,7 +174,8 @@ impl Host {
         self.overlay.maker_of(HostObject::Other).map(str::to_owned).filter(|_| !self.live)
     }
 
-    /// Under `guess`, switches to assuming that a path which earlier tasks may create is a file with partly known content.
+    /// Under `guess`, switches to assuming that a path which earlier tasks may create is a file
+    /// with partly known content.
     pub fn suppose_there(&mut self) {
         if let Some(guesses) = &mut self.guesses {
             guesses.how = Assumption::There;
@@ -165,7 +201,10 @@ impl Host {
     /// Retries a failed `work` in a plan, allowing for earlier tasks having populated directories
     /// that were assumed empty, and for started services having created files. Returns the reason
     /// if the result is then unknown, and otherwise `None`. The overlay is restored afterwards.
-    pub fn may_succeed<T>(&mut self, work: impl FnOnce(&mut Host) -> Result<T, ModuleError>) -> Option<String> {
+    pub fn may_succeed<T>(
+        &mut self,
+        work: impl FnOnce(&mut Host) -> Result<T, ModuleError>,
+    ) -> Option<String> {
         if self.live || self.overlay.presumed.is_empty() && !self.overlay.starts_something() {
             return None;
         }
@@ -181,7 +220,8 @@ impl Host {
         }
     }
 
-    /// In a plan, returns `<task> comes first` if an earlier task may create the missing `thing`, else `None`.
+    /// In a plan, returns `<task> comes first` if an earlier task may create the missing `thing`,
+    /// else `None`.
     pub fn may_still_come(&mut self, thing: HostObject<'_>) -> Option<String> {
         let maker = if self.live { None } else { self.overlay.provider_of(thing) };
         maker.map(|what| format!("{what} comes first"))

@@ -1,4 +1,5 @@
-//! Replacement templates of Python's `re.sub`: `\1`, `\g<name>`, octal escapes and control characters.
+//! Replacement templates of Python's `re.sub`: `\1`, `\g<name>`, octal escapes and control
+//! characters.
 
 use super::{Captures, control_character, octal};
 
@@ -13,12 +14,19 @@ enum Part {
 pub(super) struct Replacement(Vec<Part>);
 
 impl Replacement {
-    /// Parses a template for a pattern with `group_count` groups, counting group 0. `group_named` returns the number of a named group.
-    pub(super) fn parse(template: &str, group_count: usize, group_named: &dyn Fn(&str) -> Option<usize>) -> Result<Replacement, String> {
+    /// Parses a template for a pattern with `group_count` groups, counting group 0. `group_named`
+    /// returns the number of a named group.
+    pub(super) fn parse(
+        template: &str,
+        group_count: usize,
+        group_named: &dyn Fn(&str) -> Option<usize>,
+    ) -> Result<Replacement, String> {
         let group = |name: &str| match name.parse().ok().filter(|_| !name.starts_with('+')) {
             Some(number) if number < group_count => Ok(Part::Group(number)),
             Some(number) => Err(format!("invalid group reference {number}")),
-            None => group_named(name).map(Part::Group).ok_or_else(|| format!("unknown group name {name:?}")),
+            None => group_named(name)
+                .map(Part::Group)
+                .ok_or_else(|| format!("unknown group name {name:?}")),
         };
         let (mut parts, mut rest) = (Vec::new(), template);
         while let Some((before, escape)) = rest.split_once('\\') {
@@ -26,11 +34,15 @@ impl Replacement {
             let (code, octal_digits) = octal(escape);
             let (part, length) = match escape.chars().next().ok_or("bad escape (end of pattern)")? {
                 'g' => {
-                    let (name, _) = escape.strip_prefix("g<").and_then(|name| name.split_once('>')).ok_or(r"missing <name> after \g")?;
+                    let (name, _) = escape
+                        .strip_prefix("g<")
+                        .and_then(|name| name.split_once('>'))
+                        .ok_or(r"missing <name> after \g")?;
                     (group(name)?, name.len() + "g<>".len())
                 }
                 c if c == '0' || octal_digits == 3 => {
-                    let byte = u8::try_from(code).map_err(|_| "octal escape value outside of range 0-0o377")?;
+                    let byte = u8::try_from(code)
+                        .map_err(|_| "octal escape value outside of range 0-0o377")?;
                     (Part::Literal(byte.into()), octal_digits)
                 }
                 '1'..='9' => {
@@ -39,7 +51,9 @@ impl Replacement {
                 }
                 '\\' => (Part::Literal('\\'), 1),
                 c if let Some(control) = control_character(c) => (Part::Literal(control), 1),
-                c if c.is_ascii_alphabetic() => return Err(format!(r"bad escape \{c} in the replacement")),
+                c if c.is_ascii_alphabetic() => {
+                    return Err(format!(r"bad escape \{c} in the replacement"));
+                }
                 _ => (Part::Literal('\\'), 0),
             };
             parts.push(part);
@@ -49,13 +63,16 @@ impl Replacement {
         Ok(Replacement(parts))
     }
 
-    /// Appends the replacement for one match, until `out` is longer than `max_bytes`. A group that took no part in the match is empty.
+    /// Appends the replacement for one match, until `out` is longer than `max_bytes`. A group that
+    /// took no part in the match is empty.
     pub(super) fn append(&self, captures: &Captures<'_>, out: &mut String, max_bytes: usize) {
         for part in &self.0 {
             match part {
                 _ if out.len() > max_bytes => return,
                 Part::Literal(c) => out.push(*c),
-                Part::Group(number) => out.push_str(captures.get(*number).map_or("", |group| group.as_str())),
+                Part::Group(number) => {
+                    out.push_str(captures.get(*number).map_or("", |group| group.as_str()))
+                }
             }
         }
     }

@@ -1,7 +1,8 @@
 //! Translates patterns from the syntax of Python's `re` to that of fancy-regex.
 //!
-//! The whole pattern is parsed, and every literal is escaped again, so that nothing gets a meaning that only fancy-regex has.
-//! Four extensions are accepted where Python fails: `\p{…}`, `\z`, `(?<name>…)`, and global flags after the start of the pattern.
+//! The whole pattern is parsed, and every literal is escaped again, so that nothing gets a meaning
+//! that only fancy-regex has. Four extensions are accepted where Python fails: `\p{…}`, `\z`,
+//! `(?<name>…)`, and global flags after the start of the pattern.
 
 use super::{Flags, control_character, octal};
 
@@ -26,7 +27,8 @@ enum Previous {
     Nothing,
     Quantifier,
     Atom,
-    /// A group that consumes nothing, starting at this offset of the output. fancy-regex cannot repeat these.
+    /// A group that consumes nothing, starting at this offset of the output. fancy-regex cannot
+    /// repeat these.
     ZeroWidth(usize),
 }
 
@@ -67,7 +69,12 @@ struct Translator<'s> {
 
 /// Returns the pattern in the syntax of fancy-regex, with the flags applied.
 pub(super) fn translate(source: &str, flags: Flags) -> Result<String, String> {
-    let mut mode = Mode { dotall: flags.dotall, ignorecase: flags.ignorecase, multiline: flags.multiline, ..Mode::default() };
+    let mut mode = Mode {
+        dotall: flags.dotall,
+        ignorecase: flags.ignorecase,
+        multiline: flags.multiline,
+        ..Mode::default()
+    };
     loop {
         let out = String::from(if mode.ignorecase { "(?i)" } else { "" });
         let mut translator = Translator {
@@ -130,7 +137,9 @@ impl<'s> Translator<'s> {
     fn token(&mut self, c: char) -> Result<(), String> {
         match c {
             ' ' | '\t'..='\r' if self.mode.verbose => {}
-            '#' if self.mode.verbose => self.rest = self.rest.split_once('\n').map_or("", |(_, rest)| rest),
+            '#' if self.mode.verbose => {
+                self.rest = self.rest.split_once('\n').map_or("", |(_, rest)| rest)
+            }
             '\\' => self.escape()?,
             '[' => self.class()?,
             '(' => self.open_group()?,
@@ -144,7 +153,8 @@ impl<'s> Translator<'s> {
             '.' => self.push(if self.mode.dotall { "(?s:.)" } else { "." }, Previous::Atom),
             '^' => self.push(if self.mode.multiline { "(?m:^)" } else { r"\A" }, Previous::Nothing),
             // Python's `$` also matches before a newline at the very end.
-            '$' => self.push(if self.mode.multiline { "(?m:$)" } else { r"(?=\n?\z)" }, Previous::Nothing),
+            '$' => self
+                .push(if self.mode.multiline { "(?m:$)" } else { r"(?=\n?\z)" }, Previous::Nothing),
             '*' => self.quantifier(0, None)?,
             '+' => self.quantifier(1, None)?,
             '?' => self.quantifier(0, Some(1))?,
@@ -170,10 +180,18 @@ impl<'s> Translator<'s> {
         let after = self.rest.trim_start_matches(|c: char| c.is_ascii_digit() || c == ',');
         let inner = &self.rest[..self.rest.len() - after.len()];
         let (min, max) = inner.split_once(',').unwrap_or((inner, inner));
-        let Some(rest) = after.strip_prefix('}').filter(|_| !inner.is_empty() && !max.contains(',')) else { return Ok(None) };
+        let Some(rest) =
+            after.strip_prefix('}').filter(|_| !inner.is_empty() && !max.contains(','))
+        else {
+            return Ok(None);
+        };
         self.rest = rest;
-        let number =
-            |digits: &str| (!digits.is_empty()).then(|| digits.parse()).transpose().map_err(|_| "the repetition number is too large");
+        let number = |digits: &str| {
+            (!digits.is_empty())
+                .then(|| digits.parse())
+                .transpose()
+                .map_err(|_| "the repetition number is too large")
+        };
         Ok(Some((number(min)?.unwrap_or(0), number(max)?)))
     }
 
@@ -185,11 +203,17 @@ impl<'s> Translator<'s> {
         let text = match self.previous {
             Previous::Nothing => return Err("nothing to repeat".into()),
             Previous::Quantifier => return Err("multiple repeat".into()),
-            Previous::Atom => format!("{{{min},{}}}{suffix}", max.map(|max| max.to_string()).unwrap_or_default()),
+            Previous::Atom => {
+                format!("{{{min},{}}}{suffix}", max.map(|max| max.to_string()).unwrap_or_default())
+            }
             Previous::ZeroWidth(_) if min > 0 => String::new(),
             Previous::ZeroWidth(start) => {
                 let atom = self.out.split_off(start);
-                if suffix == "?" || max == Some(0) { format!("(?:|{atom})") } else { format!("(?:{atom}|)") }
+                if suffix == "?" || max == Some(0) {
+                    format!("(?:|{atom})")
+                } else {
+                    format!("(?:{atom}|)")
+                }
             }
         };
         self.push(&text, Previous::Quantifier);
@@ -202,11 +226,17 @@ impl<'s> Translator<'s> {
         let assertion = match self.rest.chars().next() {
             Some('A') => r"\A".into(),
             Some('Z' | 'z') => r"\z".into(),
-            Some('b') if self.mode.ascii => format!("(?:(?<={word})(?!{word})|(?<!{word})(?={word}))"),
-            Some('B') if self.mode.ascii => format!("(?:(?<={word})(?={word})|(?<!{word})(?!{word}))"),
+            Some('b') if self.mode.ascii => {
+                format!("(?:(?<={word})(?!{word})|(?<!{word})(?={word}))")
+            }
+            Some('B') if self.mode.ascii => {
+                format!("(?:(?<={word})(?={word})|(?<!{word})(?!{word}))")
+            }
             Some(c @ ('b' | 'B')) => format!(r"\{c}"),
             Some('1'..='9') if octal(self.rest).1 < 3 => {
-                let (digits, rest) = self.rest.split_at(self.rest.bytes().take(2).take_while(u8::is_ascii_digit).count());
+                let (digits, rest) = self
+                    .rest
+                    .split_at(self.rest.bytes().take(2).take_while(u8::is_ascii_digit).count());
                 self.rest = rest;
                 return self.backreference(digits);
             }
@@ -221,12 +251,19 @@ impl<'s> Translator<'s> {
     fn escaped_member(&mut self) -> Result<Member, String> {
         if let (code, length @ 1..) = octal(self.rest) {
             self.rest = &self.rest[length..];
-            return if code > 0o377 { Err("octal escape value outside of range 0-0o377".into()) } else { Ok(Member::Literal(code)) };
+            return if code > 0o377 {
+                Err("octal escape value outside of range 0-0o377".into())
+            } else {
+                Ok(Member::Literal(code))
+            };
         }
         let c = self.next().ok_or("bad escape (end of pattern)")?;
         let class = |unicode: &str, ascii: &str| {
             let negation = if c.is_ascii_uppercase() { "^" } else { "" };
-            Ok(Member::Class(format!("[{negation}{}]", if self.mode.ascii { ascii } else { unicode })))
+            Ok(Member::Class(format!(
+                "[{negation}{}]",
+                if self.mode.ascii { ascii } else { unicode }
+            )))
         };
         match c {
             'd' | 'D' => class(r"\d", "0-9"),
@@ -235,8 +272,13 @@ impl<'s> Translator<'s> {
             'x' => self.hexadecimal(c, 2),
             'u' => self.hexadecimal(c, 4),
             'U' => self.hexadecimal(c, 8),
-            'N' => Err(r"named characters (\N) are not supported; write the character or its \u escape".into()),
-            'p' | 'P' if self.eat("{") => Ok(Member::Class(format!(r"\{c}{{{}}}", self.until('}')?))),
+            'N' => Err(
+                r"named characters (\N) are not supported; write the character or its \u escape"
+                    .into(),
+            ),
+            'p' | 'P' if self.eat("{") => {
+                Ok(Member::Class(format!(r"\{c}{{{}}}", self.until('}')?)))
+            }
             c if let Some(control) = control_character(c) => Ok(Member::Literal(control.into())),
             c if c.is_ascii_alphanumeric() => Err(format!(r"bad escape \{c}")),
             c => Ok(Member::Literal(c.into())),
@@ -244,8 +286,13 @@ impl<'s> Translator<'s> {
     }
 
     fn hexadecimal(&mut self, letter: char, length: usize) -> Result<Member, String> {
-        let digits = self.rest.get(..length).filter(|digits| digits.bytes().all(|byte| byte.is_ascii_hexdigit()));
-        let code = digits.and_then(|digits| u32::from_str_radix(digits, 16).ok()).filter(|code| *code <= char::MAX.into());
+        let digits = self
+            .rest
+            .get(..length)
+            .filter(|digits| digits.bytes().all(|byte| byte.is_ascii_hexdigit()));
+        let code = digits
+            .and_then(|digits| u32::from_str_radix(digits, 16).ok())
+            .filter(|code| *code <= char::MAX.into());
         let code = code.ok_or_else(|| format!(r"incomplete escape \{letter}"))?;
         self.rest = &self.rest[length..];
         Ok(Member::Literal(code))
@@ -253,8 +300,14 @@ impl<'s> Translator<'s> {
 
     /// Returns the number of the group with this name, or the number that `group` spells.
     fn group_number(&self, group: &str) -> Result<usize, String> {
-        let by_name = || self.names.iter().position(|name| *name == Some(group)).map(|index| index + 1);
-        group.parse().ok().filter(|number| *number > 0).or_else(by_name).ok_or_else(|| format!("unknown group name '{group}'"))
+        let by_name =
+            || self.names.iter().position(|name| *name == Some(group)).map(|index| index + 1);
+        group
+            .parse()
+            .ok()
+            .filter(|number| *number > 0)
+            .or_else(by_name)
+            .ok_or_else(|| format!("unknown group name '{group}'"))
     }
 
     fn backreference(&mut self, group: &str) -> Result<(), String> {
@@ -276,11 +329,17 @@ impl<'s> Translator<'s> {
         // A leading `]` is a literal member of the class.
         while members.is_empty() || !self.eat("]") {
             let first = self.class_member()?;
-            let last = if !self.rest.starts_with("-]") && self.eat("-") { Some(self.class_member()?) } else { None };
+            let last = if !self.rest.starts_with("-]") && self.eat("-") {
+                Some(self.class_member()?)
+            } else {
+                None
+            };
             members += &match (first, last) {
                 (Member::Class(class), None) => class,
                 (Member::Literal(code), None) => literal(code),
-                (Member::Literal(first), Some(Member::Literal(last))) if first <= last => range(first, last),
+                (Member::Literal(first), Some(Member::Literal(last))) if first <= last => {
+                    range(first, last)
+                }
                 _ => return Err("bad character range".into()),
             };
         }
@@ -338,7 +397,9 @@ impl<'s> Translator<'s> {
 
     fn group_name(&mut self) -> Result<&'s str, String> {
         let name = self.until('>')?;
-        if !name.starts_with(|c: char| !c.is_numeric()) || !name.chars().all(|c| c.is_alphanumeric() || c == '_') {
+        if !name.starts_with(|c: char| !c.is_numeric())
+            || !name.chars().all(|c| c.is_alphanumeric() || c == '_')
+        {
             return Err(format!("bad character in group name '{name}'"));
         }
         if self.names.contains(&Some(name)) {
@@ -348,7 +409,8 @@ impl<'s> Translator<'s> {
         Ok(name)
     }
 
-    /// Applies the flags after `(?`. Returns how their group begins in the output, or `None` if they are global.
+    /// Applies the flags after `(?`. Returns how their group begins in the output, or `None` if
+    /// they are global.
     fn flags(&mut self) -> Result<Option<&'static str>, String> {
         let (mut mode, mut global_mode, mut enable) = (self.mode, self.global_mode, true);
         let is_empty = self.rest.starts_with(')');
@@ -387,7 +449,11 @@ impl<'s> Translator<'s> {
         if group.is_lookaround {
             self.atoms = group.atoms_before;
         }
-        let previous = if self.atoms == group.atoms_before { Previous::ZeroWidth(group.start) } else { Previous::Atom };
+        let previous = if self.atoms == group.atoms_before {
+            Previous::ZeroWidth(group.start)
+        } else {
+            Previous::Atom
+        };
         self.push(if group.lacks_else { "|)" } else { ")" }, previous);
         Ok(())
     }
@@ -407,6 +473,10 @@ fn literal(code: u32) -> String {
 fn range(first: u32, last: u32) -> String {
     match (char::from_u32(first), char::from_u32(last)) {
         (None, None) => literal(first),
-        (first, last) => format!("{}-{}", literal(first.unwrap_or('\u{e000}').into()), literal(last.unwrap_or('\u{d7ff}').into())),
+        (first, last) => format!(
+            "{}-{}",
+            literal(first.unwrap_or('\u{e000}').into()),
+            literal(last.unwrap_or('\u{d7ff}').into())
+        ),
     }
 }

@@ -17,7 +17,8 @@ pub struct Editor<'a> {
 }
 
 impl Editor<'_> {
-    /// Returns the nodes and attributes that an XPath expression selects. Fails if it evaluates to a string, number or boolean.
+    /// Returns the nodes and attributes that an XPath expression selects. Fails if it evaluates to
+    /// a string, number or boolean.
     pub fn items(&self, expression: &Expression) -> Result<Vec<Item>, String> {
         match self.evaluate_at(expression, self.tree.root())? {
             Found::Items(items) => Ok(items),
@@ -33,7 +34,8 @@ impl Editor<'_> {
 
     /// Returns the elements that an XPath expression selects. Fails if it selects anything else.
     pub fn elements(&self, expression: &Expression) -> Result<Vec<Id>, String> {
-        let is_element = |item: &Item| item.attribute.is_none() && self.tree.name(item.node).is_some();
+        let is_element =
+            |item: &Item| item.attribute.is_none() && self.tree.name(item.node).is_some();
         let items = self.items(expression)?;
         match items.iter().all(is_element) {
             true => Ok(items.into_iter().map(|item| item.node).collect()),
@@ -41,15 +43,23 @@ impl Editor<'_> {
         }
     }
 
-    /// Deletes the nodes and attributes that an XPath expression selects. Fails for the root element.
+    /// Deletes the nodes and attributes that an XPath expression selects. Fails for the root
+    /// element.
     pub fn delete(&mut self, expression: &Expression) -> Result<(), String> {
         let items = self.items(expression)?;
         // Delete in reverse order, so that the attribute indices stay valid.
         for Item { node, attribute } in items.into_iter().rev() {
             match attribute {
-                Some(at) => self.tree.attributes_mut(node).map(|all| drop(all.remove(at))).unwrap_or_default(),
+                Some(at) => self
+                    .tree
+                    .attributes_mut(node)
+                    .map(|all| drop(all.remove(at)))
+                    .unwrap_or_default(),
                 None if node == self.tree.root() || node == 0 => {
-                    return Err(format!("Couldn't delete xpath target: {} (the outermost element has to stay)", self.shown));
+                    return Err(format!(
+                        "Couldn't delete xpath target: {} (the outermost element has to stay)",
+                        self.shown
+                    ));
                 }
                 None if matches!(self.tree.nodes[node].kind, Kind::Text(_) | Kind::Cdata(_)) => {
                     if let Some(parent) = self.tree.nodes[node].parent.take() {
@@ -62,7 +72,8 @@ impl Editor<'_> {
         Ok(())
     }
 
-    /// Creates the missing elements and attributes that an XPath expression needs in order to match.
+    /// Creates the missing elements and attributes that an XPath expression needs in order to
+    /// match.
     pub fn ensure(&mut self, expression: &Expression) -> Result<(), String> {
         self.satisfy(expression, self.tree.root())
     }
@@ -85,18 +96,23 @@ impl Editor<'_> {
             }
             (Expression::Binary("=", path, value), _) => match (&**path, &**value) {
                 (Expression::Path(path), Expression::Text(value)) => self.assign(path, value, at),
-                (Expression::Path(path), Expression::Number(value)) => self.assign(path, &value.to_string(), at),
+                (Expression::Path(path), Expression::Number(value)) => {
+                    self.assign(path, &value.to_string(), at)
+                }
                 _ => Err(self.cannot_create_message()),
             },
             _ => Err(self.cannot_create_message()),
         }
     }
 
-    /// Sets the elements' text or the attributes that `path` selects to `value`, creating them if missing. A path of the form `name/text()`
-    /// appends a new element instead.
+    /// Sets the elements' text or the attributes that `path` selects to `value`, creating them if
+    /// missing. A path of the form `name/text()` appends a new element instead.
     fn assign(&mut self, path: &Path, value: &str, at: Id) -> Result<(), String> {
         let mut path = path.clone();
-        let is_text = path.steps.last().is_some_and(|step| step.test == Test::Text && step.predicates.is_empty());
+        let is_text = path
+            .steps
+            .last()
+            .is_some_and(|step| step.test == Test::Text && step.predicates.is_empty());
         if is_text {
             path.steps.pop();
         }
@@ -107,7 +123,9 @@ impl Editor<'_> {
             } else {
                 self.find_or_create(&path, at)?
             };
-            for parent in parents.iter().filter(|item| item.attribute.is_none()).map(|item| item.node) {
+            for parent in
+                parents.iter().filter(|item| item.attribute.is_none()).map(|item| item.node)
+            {
                 let child = self.spawn(parent, &last)?;
                 self.tree.set_text(child, value);
             }
@@ -126,7 +144,8 @@ impl Editor<'_> {
         Ok(())
     }
 
-    /// Returns the nodes that `path` selects from `at`, after creating them and their ancestors if there are none.
+    /// Returns the nodes that `path` selects from `at`, after creating them and their ancestors if
+    /// there are none.
     fn find_or_create(&mut self, path: &Path, at: Id) -> Result<Vec<Item>, String> {
         let expression = Expression::Path(path.clone());
         if let Found::Items(items) = self.evaluate_at(&expression, at)?
@@ -138,7 +157,9 @@ impl Editor<'_> {
         let Some(step) = above.steps.pop() else { return Err(self.cannot_create_message()) };
         let Test::Name(_, local) = &step.test else { return Err(self.cannot_create_message()) };
         // `//name` does not identify a parent.
-        let homeless = above.steps.last().map_or(above.absolute, |last| last.axis == Axis::DescendantOrSelf && last.test == Test::Node);
+        let homeless = above.steps.last().map_or(above.absolute, |last| {
+            last.axis == Axis::DescendantOrSelf && last.test == Test::Node
+        });
         if local == "*" || homeless || !matches!(step.axis, Axis::Child | Axis::Attribute) {
             return Err(self.cannot_create_message());
         }
@@ -161,7 +182,9 @@ impl Editor<'_> {
     }
 
     fn name_of(&self, step: &Step) -> Result<Name, String> {
-        let Test::Name(prefix, local) = &step.test else { return Err(self.cannot_create_message()) };
+        let Test::Name(prefix, local) = &step.test else {
+            return Err(self.cannot_create_message());
+        };
         let space = space_of(self.spaces, prefix)?.map(str::to_string);
         Ok(Name { prefix: prefix.clone(), local: local.clone(), space })
     }
@@ -176,29 +199,47 @@ impl Editor<'_> {
         Ok(child)
     }
 
-    /// Returns unattached deep copies of `children`, in which elements without a namespace take the default namespace of `place`.
+    /// Returns unattached deep copies of `children`, in which elements without a namespace take the
+    /// default namespace of `place`.
     fn copies(&mut self, children: &[Id], place: Id) -> Vec<Id> {
         let source = self.tree.clone();
-        let copies: Vec<Id> = children.iter().map(|child| self.tree.graft(&source, *child)).collect();
+        let copies: Vec<Id> =
+            children.iter().map(|child| self.tree.graft(&source, *child)).collect();
         copies.iter().for_each(|copy| self.tree.settle_in(*copy, place));
         copies
     }
 
-    /// Adds copies of `children` at each selected element: as its last children if `beside` is `None`, after it if `Some(true)`, before it
-    /// if `Some(false)`.
-    pub fn add(&mut self, expression: &Expression, children: &[Id], beside: Option<bool>) -> Result<(), String> {
+    /// Adds copies of `children` at each selected element: as its last children if `beside` is
+    /// `None`, after it if `Some(true)`, before it if `Some(false)`.
+    pub fn add(
+        &mut self,
+        expression: &Expression,
+        children: &[Id],
+        beside: Option<bool>,
+    ) -> Result<(), String> {
         for target in self.elements(expression)? {
             let copies = self.copies(children, target);
             let (parent, at) = match beside {
                 None => (target, self.tree.nodes[target].children.len()),
                 Some(after) => {
                     let parent = self.tree.nodes[target].parent.filter(|parent| *parent != 0);
-                    let parent = parent.ok_or_else(|| format!("Xpath {}: nothing stands beside the outermost element", self.shown))?;
+                    let parent = parent.ok_or_else(|| {
+                        format!("Xpath {}: nothing stands beside the outermost element", self.shown)
+                    })?;
                     let siblings = &self.tree.nodes[parent].children;
                     let at = siblings.iter().position(|child| *child == target).unwrap_or(0);
                     // Text that follows an element is its tail and stays with it.
-                    let is_text = |id: &&Id| matches!(self.tree.nodes[**id].kind, Kind::Text(_) | Kind::Cdata(_));
-                    (parent, if after { at + 1 + siblings[at + 1..].iter().take_while(is_text).count() } else { at })
+                    let is_text = |id: &&Id| {
+                        matches!(self.tree.nodes[**id].kind, Kind::Text(_) | Kind::Cdata(_))
+                    };
+                    (
+                        parent,
+                        if after {
+                            at + 1 + siblings[at + 1..].iter().take_while(is_text).count()
+                        } else {
+                            at
+                        },
+                    )
                 }
             };
             for (offset, child) in copies.into_iter().enumerate() {
@@ -208,13 +249,18 @@ impl Editor<'_> {
         Ok(())
     }
 
-    /// Replaces the children of each selected element with copies of `children`, unless they are equal already.
+    /// Replaces the children of each selected element with copies of `children`, unless they are
+    /// equal already.
     pub fn set(&mut self, expression: &Expression, children: &[Id]) -> Result<(), String> {
         for target in self.elements(expression)? {
-            let inside = |id: &Id| !matches!(self.tree.nodes[*id].kind, Kind::Text(_) | Kind::Cdata(_));
-            let old: Vec<Id> = self.tree.nodes[target].children.iter().copied().filter(inside).collect();
+            let inside =
+                |id: &Id| !matches!(self.tree.nodes[*id].kind, Kind::Text(_) | Kind::Cdata(_));
+            let old: Vec<Id> =
+                self.tree.nodes[target].children.iter().copied().filter(inside).collect();
             let children = self.copies(children, target);
-            if old.len() == children.len() && old.iter().zip(&children).all(|(one, other)| self.same(*one, *other)) {
+            if old.len() == children.len()
+                && old.iter().zip(&children).all(|(one, other)| self.same(*one, *other))
+            {
                 continue;
             }
             old.into_iter().for_each(|child| self.tree.remove(child));
@@ -226,22 +272,33 @@ impl Editor<'_> {
     /// Returns true if two elements have equal names, attributes, leading text and child elements.
     /// Content between child elements is ignored.
     fn same(&self, one: Id, other: Id) -> bool {
-        let elements =
-            |id: Id| -> Vec<Id> { self.tree.nodes[id].children.iter().copied().filter(|c| self.tree.name(*c).is_some()).collect() };
-        let (Some(name), Some(wanted)) = (self.tree.name(one), self.tree.name(other)) else { return false };
+        let elements = |id: Id| -> Vec<Id> {
+            self.tree.nodes[id]
+                .children
+                .iter()
+                .copied()
+                .filter(|c| self.tree.name(*c).is_some())
+                .collect()
+        };
+        let (Some(name), Some(wanted)) = (self.tree.name(one), self.tree.name(other)) else {
+            return false;
+        };
         let (have, want) = (self.tree.attributes(one), self.tree.attributes(other));
         let (inner, wished) = (elements(one), elements(other));
         let text = |id: Id| self.tree.text(id).unwrap_or_default();
         name.same(wanted)
             && have.len() == want.len()
-            && want.iter().all(|(name, value)| have.iter().any(|(own, is)| own.same(name) && is == value))
-            && (text(one) == text(other) || !inner.is_empty() && text(one).trim() == text(other).trim())
+            && want
+                .iter()
+                .all(|(name, value)| have.iter().any(|(own, is)| own.same(name) && is == value))
+            && (text(one) == text(other)
+                || !inner.is_empty() && text(one).trim() == text(other).trim())
             && inner.len() == wished.len()
             && inner.iter().zip(&wished).all(|(one, other)| self.same(*one, *other))
     }
 
-    /// Builds an unattached element from a task's value: a name, `{name: text}` or `{name: attributes}`. Among the attributes, `_` lists
-    /// the children and `+value` is the text.
+    /// Builds an unattached element from a task's value: a name, `{name: text}` or
+    /// `{name: attributes}`. Among the attributes, `_` lists the children and `+value` is the text.
     pub fn child(&mut self, given: &Value) -> Result<Id, String> {
         match given.reveal() {
             Value::Str(name) => {
@@ -261,11 +318,15 @@ impl Editor<'_> {
                 }
                 Ok(id)
             }
-            other => Err(format!("Invalid child type: {}. Children must be either strings or hashes.", other.type_name())),
+            other => Err(format!(
+                "Invalid child type: {}. Children must be either strings or hashes.",
+                other.type_name()
+            )),
         }
     }
 
-    /// Sets an element's attributes, children (key `_`) and text (key `+value`) from a task's mapping.
+    /// Sets an element's attributes, children (key `_`) and text (key `+value`) from a task's
+    /// mapping.
     fn fill(&mut self, id: Id, parts: &protocol::value::Map) -> Result<(), String> {
         for (key, value) in parts {
             let key = key.to_string();
@@ -289,7 +350,8 @@ impl Editor<'_> {
 
     /// Parses XML text and returns its root element as an unattached node of this document.
     pub fn literal(&mut self, text: &str) -> Result<Id, String> {
-        let other = Tree::parse(text, Reading::default()).map_err(|why| format!("Error while parsing child element: {why}"))?;
+        let other = Tree::parse(text, Reading::default())
+            .map_err(|why| format!("Error while parsing child element: {why}"))?;
         Ok(self.tree.graft(&other, other.root()))
     }
 

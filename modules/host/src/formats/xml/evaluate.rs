@@ -40,10 +40,16 @@ pub(crate) type Spaces = [(String, String)];
 /// # Errors
 /// Fails on an unknown prefix or function, on invalid arguments, or if a value that must be a node
 /// set is not.
-pub fn evaluate(tree: &Tree, spaces: &Spaces, expression: &Expression, from: Id) -> Result<Found, String> {
+pub fn evaluate(
+    tree: &Tree,
+    spaces: &Spaces,
+    expression: &Expression,
+    from: Id,
+) -> Result<Found, String> {
     let mut order = vec![0; tree.nodes.len()];
     number(tree, 0, &mut 0, &mut order);
-    Evaluator { tree, spaces, order }.value(expression, &Context { item: Item::of(from), position: 1, size: 1 })
+    Evaluator { tree, spaces, order }
+        .value(expression, &Context { item: Item::of(from), position: 1, size: 1 })
 }
 
 /// Stores the document-order positions of a node and its descendants in `order`, starting at
@@ -99,10 +105,12 @@ impl Evaluator<'_> {
                 Found::Items(self.walk(way, items)?)
             }
             Expression::Call(name, given) => self.call(name, given, context)?,
-            Expression::Binary("or", left, right) => Found::Bool(truth(&self.value(left, context)?) || truth(&self.value(right, context)?)),
-            Expression::Binary("and", left, right) => {
-                Found::Bool(truth(&self.value(left, context)?) && truth(&self.value(right, context)?))
-            }
+            Expression::Binary("or", left, right) => Found::Bool(
+                truth(&self.value(left, context)?) || truth(&self.value(right, context)?),
+            ),
+            Expression::Binary("and", left, right) => Found::Bool(
+                truth(&self.value(left, context)?) && truth(&self.value(right, context)?),
+            ),
             Expression::Binary("|", left, right) => {
                 let mut items = self.items(left, context)?;
                 items.extend(self.items(right, context)?);
@@ -111,7 +119,9 @@ impl Evaluator<'_> {
             Expression::Binary(operator, left, right) => {
                 let (left, right) = (self.value(left, context)?, self.value(right, context)?);
                 match *operator {
-                    "=" | "!=" | "<" | "<=" | ">" | ">=" => Found::Bool(self.compare(operator, &left, &right)),
+                    "=" | "!=" | "<" | "<=" | ">" | ">=" => {
+                        Found::Bool(self.compare(operator, &left, &right))
+                    }
                     operator => {
                         let (left, right) = (self.number(&left), self.number(&right));
                         Found::Number(match operator {
@@ -142,7 +152,8 @@ impl Evaluator<'_> {
         items
     }
 
-    /// Applies the steps of a path to the starting nodes `items`, and returns the selected nodes in document order.
+    /// Applies the steps of a path to the starting nodes `items`, and returns the selected nodes in
+    /// document order.
     fn walk(&self, path: &Path, mut items: Vec<Item>) -> Result<Vec<Item>, String> {
         for step in &path.steps {
             let mut next = Vec::new();
@@ -183,12 +194,17 @@ impl Evaluator<'_> {
     /// Returns the nodes on an axis, nearest first.
     fn axis(&self, axis: Axis, from: Item) -> Vec<Item> {
         let node = from.node;
-        let parent = if from.attribute.is_some() { Some(node) } else { self.tree.nodes[node].parent };
+        let parent =
+            if from.attribute.is_some() { Some(node) } else { self.tree.nodes[node].parent };
         let children = |id: Id| self.tree.nodes[id].children.clone();
         let siblings = |after: bool| -> Vec<Id> {
             let all = parent.filter(|_| from.attribute.is_none()).map(children).unwrap_or_default();
             let at = all.iter().position(|id| *id == node).unwrap_or(0);
-            if after { all[(at + 1).min(all.len())..].to_vec() } else { all[..at].iter().rev().copied().collect() }
+            if after {
+                all[(at + 1).min(all.len())..].to_vec()
+            } else {
+                all[..at].iter().rev().copied().collect()
+            }
         };
         let ancestors = || std::iter::successors(parent, |id| self.tree.nodes[*id].parent);
         let all = || self.descendants(0);
@@ -196,7 +212,9 @@ impl Evaluator<'_> {
         let ids: Vec<Id> = match axis {
             Axis::Own => return vec![from],
             Axis::Attribute if !inside => {
-                return (0..self.tree.attributes(node).len()).map(|at| Item { node, attribute: Some(at) }).collect();
+                return (0..self.tree.attributes(node).len())
+                    .map(|at| Item { node, attribute: Some(at) })
+                    .collect();
             }
             Axis::Attribute => Vec::new(),
             Axis::Child => {
@@ -208,7 +226,9 @@ impl Evaluator<'_> {
             }
             Axis::Parent => parent.into_iter().collect(),
             Axis::Ancestor => ancestors().collect(),
-            Axis::AncestorOrSelf => return std::iter::once(from).chain(ancestors().map(Item::of)).collect(),
+            Axis::AncestorOrSelf => {
+                return std::iter::once(from).chain(ancestors().map(Item::of)).collect();
+            }
             Axis::Descendant => {
                 if inside {
                     Vec::new()
@@ -222,11 +242,18 @@ impl Evaluator<'_> {
             Axis::PrecedingSibling => siblings(false),
             Axis::Following => {
                 let own = self.descendants(node);
-                all().into_iter().filter(|id| self.order[*id] > self.order[node] && !own.contains(id)).collect()
+                all()
+                    .into_iter()
+                    .filter(|id| self.order[*id] > self.order[node] && !own.contains(id))
+                    .collect()
             }
             Axis::Preceding => {
                 let above: Vec<Id> = ancestors().collect();
-                all().into_iter().rev().filter(|id| self.order[*id] < self.order[node] && !above.contains(id)).collect()
+                all()
+                    .into_iter()
+                    .rev()
+                    .filter(|id| self.order[*id] < self.order[node] && !above.contains(id))
+                    .collect()
             }
         };
         ids.into_iter().map(Item::of).collect()
@@ -251,13 +278,16 @@ impl Evaluator<'_> {
             Test::Text => whole && matches!(kind, Kind::Text(_) | Kind::Cdata(_)),
             Test::Comment => whole && matches!(kind, Kind::Comment(_)),
             Test::Instruction(target) => match kind {
-                Kind::Instruction(text) if whole => target.as_ref().is_none_or(|t| text.split_whitespace().next() == Some(t)),
+                Kind::Instruction(text) if whole => {
+                    target.as_ref().is_none_or(|t| text.split_whitespace().next() == Some(t))
+                }
                 _ => false,
             },
             Test::Name(prefix, local) => {
                 let Some(name) = self.name(item) else { return Ok(false) };
                 let space = if prefix == "*" { None } else { space_of(self.spaces, prefix)? };
-                (prefix == "*" || name.space.as_deref() == space) && (local == "*" || name.local == *local)
+                (prefix == "*" || name.space.as_deref() == space)
+                    && (local == "*" || name.local == *local)
             }
         })
     }
@@ -271,7 +301,12 @@ impl Evaluator<'_> {
 
     fn string_of(&self, item: Item) -> String {
         match item.attribute {
-            Some(at) => self.tree.attributes(item.node).get(at).map(|(_, value)| value.clone()).unwrap_or_default(),
+            Some(at) => self
+                .tree
+                .attributes(item.node)
+                .get(at)
+                .map(|(_, value)| value.clone())
+                .unwrap_or_default(),
             None => self.tree.string(item.node),
         }
     }
@@ -279,10 +314,14 @@ impl Evaluator<'_> {
     /// Converts a value to a string, as XPath's `string()` does.
     fn text(&self, found: &Found) -> String {
         match found {
-            Found::Items(items) => items.first().map(|item| self.string_of(*item)).unwrap_or_default(),
+            Found::Items(items) => {
+                items.first().map(|item| self.string_of(*item)).unwrap_or_default()
+            }
             Found::Text(text) => text.clone(),
             Found::Bool(truth) => truth.to_string(),
-            Found::Number(number) if number.is_infinite() => if *number > 0.0 { "Infinity" } else { "-Infinity" }.to_string(),
+            Found::Number(number) if number.is_infinite() => {
+                if *number > 0.0 { "Infinity" } else { "-Infinity" }.to_string()
+            }
             Found::Number(number) => number.to_string(),
         }
     }
@@ -295,7 +334,11 @@ impl Evaluator<'_> {
             other => {
                 let text = self.text(other);
                 let text = text.trim();
-                let plain = text.strip_prefix('-').unwrap_or(text).chars().all(|c| c.is_ascii_digit() || c == '.');
+                let plain = text
+                    .strip_prefix('-')
+                    .unwrap_or(text)
+                    .chars()
+                    .all(|c| c.is_ascii_digit() || c == '.');
                 text.parse().ok().filter(|_| plain).unwrap_or(f64::NAN)
             }
         }
@@ -304,16 +347,18 @@ impl Evaluator<'_> {
     fn compare(&self, operator: &str, left: &Found, right: &Found) -> bool {
         match (left, right) {
             // A comparison with a node set is true if it is true for any node.
-            (Found::Items(items), other) if !matches!(other, Found::Bool(_)) => {
-                items.iter().any(|item| self.compare(operator, &Found::Text(self.string_of(*item)), other))
-            }
-            (other, Found::Items(items)) if !matches!(other, Found::Bool(_)) => {
-                items.iter().any(|item| self.compare(operator, other, &Found::Text(self.string_of(*item))))
-            }
+            (Found::Items(items), other) if !matches!(other, Found::Bool(_)) => items
+                .iter()
+                .any(|item| self.compare(operator, &Found::Text(self.string_of(*item)), other)),
+            (other, Found::Items(items)) if !matches!(other, Found::Bool(_)) => items
+                .iter()
+                .any(|item| self.compare(operator, other, &Found::Text(self.string_of(*item)))),
             _ => {
                 let equal = || match (left, right) {
                     (Found::Bool(_), _) | (_, Found::Bool(_)) => truth(left) == truth(right),
-                    (Found::Number(_), _) | (_, Found::Number(_)) => self.number(left) == self.number(right),
+                    (Found::Number(_), _) | (_, Found::Number(_)) => {
+                        self.number(left) == self.number(right)
+                    }
                     _ => self.text(left) == self.text(right),
                 };
                 let order = || self.number(left).partial_cmp(&self.number(right));
@@ -331,7 +376,8 @@ impl Evaluator<'_> {
 
     /// Calls the built-in XPath function `name` with the arguments `given`.
     fn call(&self, name: &str, given: &[Expression], context: &Context) -> Result<Found, String> {
-        let values = given.iter().map(|one| self.value(one, context)).collect::<Result<Vec<_>, _>>()?;
+        let values =
+            given.iter().map(|one| self.value(one, context)).collect::<Result<Vec<_>, _>>()?;
         let own = Found::Items(vec![context.item]);
         let text = |at: usize| self.text(values.get(at).unwrap_or(&own));
         let first = || values.first().unwrap_or(&own);
@@ -341,7 +387,8 @@ impl Evaluator<'_> {
         };
         let (least, most) = match name {
             "last" | "position" | "true" | "false" => (0, 0),
-            "name" | "local-name" | "namespace-uri" | "string" | "string-length" | "normalize-space" | "number" => (0, 1),
+            "name" | "local-name" | "namespace-uri" | "string" | "string-length"
+            | "normalize-space" | "number" => (0, 1),
             "count" | "boolean" | "not" | "sum" | "floor" | "ceiling" | "round" => (1, 1),
             "starts-with" | "contains" | "substring-before" | "substring-after" => (2, 2),
             "substring" => (2, 3),
@@ -357,28 +404,54 @@ impl Evaluator<'_> {
             ("position", _) => Found::Number(context.position as f64),
             ("true" | "false", _) => Found::Bool(name == "true"),
             ("count", Found::Items(items)) => Found::Number(items.len() as f64),
-            ("sum", Found::Items(items)) => Found::Number(items.iter().map(|item| self.number(&Found::Text(self.string_of(*item)))).sum()),
+            ("sum", Found::Items(items)) => Found::Number(
+                items.iter().map(|item| self.number(&Found::Text(self.string_of(*item)))).sum(),
+            ),
             ("count" | "sum", _) => return Err("Invalid type".to_string()),
             ("name", _) => Found::Text(named()?.map(Name::written).unwrap_or_default()),
-            ("local-name", _) => Found::Text(named()?.map(|name| name.local.clone()).unwrap_or_default()),
-            ("namespace-uri", _) => Found::Text(named()?.and_then(|name| name.space.clone()).unwrap_or_default()),
+            ("local-name", _) => {
+                Found::Text(named()?.map(|name| name.local.clone()).unwrap_or_default())
+            }
+            ("namespace-uri", _) => {
+                Found::Text(named()?.and_then(|name| name.space.clone()).unwrap_or_default())
+            }
             ("string", found) => Found::Text(self.text(found)),
             ("concat", _) => Found::Text(values.iter().map(|value| self.text(value)).collect()),
             ("starts-with", _) => Found::Bool(text(0).starts_with(&text(1))),
             ("contains", _) => Found::Bool(text(0).contains(&text(1))),
-            ("substring-before", _) => Found::Text(text(0).split_once(&text(1)).map_or("", |(before, _)| before).to_string()),
-            ("substring-after", _) => Found::Text(text(0).split_once(&text(1)).map_or("", |(_, after)| after).to_string()),
+            ("substring-before", _) => Found::Text(
+                text(0).split_once(&text(1)).map_or("", |(before, _)| before).to_string(),
+            ),
+            ("substring-after", _) => {
+                Found::Text(text(0).split_once(&text(1)).map_or("", |(_, after)| after).to_string())
+            }
             ("substring", _) => {
                 let from = (self.number(&values[1]) + 0.5).floor();
-                let to = values.get(2).map_or(f64::INFINITY, |length| from + (self.number(length) + 0.5).floor());
+                let to = values
+                    .get(2)
+                    .map_or(f64::INFINITY, |length| from + (self.number(length) + 0.5).floor());
                 let within = |at: usize| ((at + 1) as f64) >= from && ((at + 1) as f64) < to;
-                Found::Text(text(0).chars().enumerate().filter(|(at, _)| within(*at)).map(|(_, c)| c).collect())
+                Found::Text(
+                    text(0)
+                        .chars()
+                        .enumerate()
+                        .filter(|(at, _)| within(*at))
+                        .map(|(_, c)| c)
+                        .collect(),
+                )
             }
             ("string-length", _) => Found::Number(text(0).chars().count() as f64),
-            ("normalize-space", _) => Found::Text(text(0).split_whitespace().collect::<Vec<_>>().join(" ")),
+            ("normalize-space", _) => {
+                Found::Text(text(0).split_whitespace().collect::<Vec<_>>().join(" "))
+            }
             ("translate", _) => {
-                let (from, to): (Vec<char>, Vec<char>) = (text(1).chars().collect(), text(2).chars().collect());
-                let turned = |c: char| from.iter().position(|known| *known == c).map_or(Some(c), |at| to.get(at).copied());
+                let (from, to): (Vec<char>, Vec<char>) =
+                    (text(1).chars().collect(), text(2).chars().collect());
+                let turned = |c: char| {
+                    from.iter()
+                        .position(|known| *known == c)
+                        .map_or(Some(c), |at| to.get(at).copied())
+                };
                 Found::Text(text(0).chars().filter_map(turned).collect())
             }
             ("boolean" | "not", found) => Found::Bool(truth(found) == (name == "boolean")),

@@ -28,13 +28,20 @@ pub struct Name {
 }
 
 impl Name {
-    /// Returns the qualified name as it is written in XML: `prefix:local`, or `local` without a prefix.
+    /// Returns the qualified name as it is written in XML: `prefix:local`, or `local` without a
+    /// prefix.
     pub fn written(&self) -> String {
-        if self.prefix.is_empty() { self.local.clone() } else { format!("{}:{}", self.prefix, self.local) }
+        if self.prefix.is_empty() {
+            self.local.clone()
+        } else {
+            format!("{}:{}", self.prefix, self.local)
+        }
     }
     /// Returns the name in Clark notation: `{namespace}local`, or `local` without a namespace.
     pub fn full(&self) -> String {
-        self.space.as_ref().map_or_else(|| self.local.clone(), |space| format!("{{{space}}}{}", self.local))
+        self.space
+            .as_ref()
+            .map_or_else(|| self.local.clone(), |space| format!("{{{space}}}{}", self.local))
     }
     /// Returns true if both names have the same local part and namespace, regardless of prefix.
     pub(crate) fn same(&self, other: &Name) -> bool {
@@ -104,9 +111,17 @@ impl Tree {
     }
 
     fn parse_with(text: &str, reading: Reading, entities: Entities) -> Result<Tree, String> {
-        let text = text.strip_prefix('\u{feff}').unwrap_or(text).replace("\r\n", "\n").replace('\r', "\n");
+        let text =
+            text.strip_prefix('\u{feff}').unwrap_or(text).replace("\r\n", "\n").replace('\r', "\n");
         let nodes = vec![Node { kind: Kind::Document, parent: None, children: Vec::new() }];
-        let tree = Tree { nodes, declaration: None, doctype: None, written: HashMap::new(), gaps: HashMap::new(), tail: String::new() };
+        let tree = Tree {
+            nodes,
+            declaration: None,
+            doctype: None,
+            written: HashMap::new(),
+            gaps: HashMap::new(),
+            tail: String::new(),
+        };
         let mut reader = Reader::of(&text, tree, reading, entities);
         reader.document().map_err(|why| {
             let line = 1 + text[..reader.at.min(text.len())].matches('\n').count();
@@ -145,7 +160,10 @@ impl Tree {
 
     /// Sets an attribute. An existing attribute keeps its position.
     pub fn set_attribute(&mut self, id: Id, mut name: Name, value: &str) {
-        if let Some(known) = self.attributes_mut(id).and_then(|all| all.iter_mut().find(|(known, _)| known.same(&name))) {
+        if let Some(known) = self
+            .attributes_mut(id)
+            .and_then(|all| all.iter_mut().find(|(known, _)| known.same(&name)))
+        {
             known.1 = value.to_string();
             return;
         }
@@ -185,10 +203,19 @@ impl Tree {
     pub fn string(&self, id: Id) -> String {
         match &self.nodes[id].kind {
             Kind::Text(text) | Kind::Cdata(text) | Kind::Comment(text) => text.clone(),
-            Kind::Instruction(text) => text.split_once(char::is_whitespace).map_or("", |(_, rest)| rest).to_string(),
+            Kind::Instruction(text) => {
+                text.split_once(char::is_whitespace).map_or("", |(_, rest)| rest).to_string()
+            }
             Kind::Document | Kind::Element { .. } => {
-                let below = |child: &&Id| !matches!(self.nodes[**child].kind, Kind::Comment(_) | Kind::Instruction(_));
-                self.nodes[id].children.iter().filter(below).map(|child| self.string(*child)).collect()
+                let below = |child: &&Id| {
+                    !matches!(self.nodes[**child].kind, Kind::Comment(_) | Kind::Instruction(_))
+                };
+                self.nodes[id]
+                    .children
+                    .iter()
+                    .filter(below)
+                    .map(|child| self.string(*child))
+                    .collect()
             }
         }
     }
@@ -221,7 +248,8 @@ impl Tree {
         self.insert(parent, self.nodes[parent].children.len(), child);
     }
 
-    /// Deep-copies a node of another document into this one, and returns the copy, which has no parent yet.
+    /// Deep-copies a node of another document into this one, and returns the copy, which has no
+    /// parent yet.
     pub(crate) fn graft(&mut self, other: &Tree, id: Id) -> Id {
         let copy = self.add(other.nodes[id].kind.clone());
         for child in other.nodes[id].children.clone() {
@@ -272,9 +300,12 @@ impl Tree {
         None
     }
 
-    /// Gives `name` a prefix that is bound to its namespace at the element `id`. If none is in scope, declares one (`ns0`, `ns1` …) there.
+    /// Gives `name` a prefix that is bound to its namespace at the element `id`. If none is in
+    /// scope, declares one (`ns0`, `ns1` …) there.
     fn settle_prefix(&mut self, id: Id, name: &mut Name, attribute: bool) {
-        let fits = |tree: &Tree, prefix: &str| tree.space(id, prefix) == name.space && (!attribute || !prefix.is_empty());
+        let fits = |tree: &Tree, prefix: &str| {
+            tree.space(id, prefix) == name.space && (!attribute || !prefix.is_empty())
+        };
         let plain = attribute && name.space.is_none();
         if plain || fits(self, &name.prefix) {
             return;
@@ -293,7 +324,10 @@ impl Tree {
         }
         name.prefix = match &name.space {
             None => String::new(),
-            Some(_) => (0..).map(|n| format!("ns{n}")).find(|prefix| !known.contains(prefix)).unwrap_or_default(),
+            Some(_) => (0..)
+                .map(|n| format!("ns{n}"))
+                .find(|prefix| !known.contains(prefix))
+                .unwrap_or_default(),
         };
         let declared = (name.prefix.clone(), name.space.clone().unwrap_or_default());
         if let Kind::Element { spaces, .. } = &mut self.nodes[id].kind {
@@ -305,7 +339,9 @@ impl Tree {
     pub fn place(&self, id: Id) -> String {
         let Some(parent) = self.nodes[id].parent else { return String::new() };
         let word = |id: Id| match &self.nodes[id].kind {
-            Kind::Element { name, .. } if name.prefix.is_empty() && name.space.is_some() => "*".to_string(),
+            Kind::Element { name, .. } if name.prefix.is_empty() && name.space.is_some() => {
+                "*".to_string()
+            }
             Kind::Element { name, .. } => name.written(),
             Kind::Comment(_) => "comment()".to_string(),
             Kind::Instruction(_) => "processing-instruction()".to_string(),
@@ -318,14 +354,21 @@ impl Tree {
             .copied()
             .filter(|child| own == "*" && self.name(*child).is_some() || word(*child) == own)
             .collect();
-        let number = alike.iter().position(|child| *child == id).filter(|_| alike.len() > 1).map(|at| format!("[{}]", at + 1));
+        let number = alike
+            .iter()
+            .position(|child| *child == id)
+            .filter(|_| alike.len() > 1)
+            .map(|at| format!("[{}]", at + 1));
         format!("{}/{own}{}", self.place(parent), number.unwrap_or_default())
     }
 
     /// Serialises the document, with an XML declaration. If `pretty` is true, elements without
     /// sibling text go on their own lines.
     pub fn write(&self, pretty: bool) -> String {
-        let mut out = format!("{}\n", self.declaration.as_deref().unwrap_or("<?xml version='1.0' encoding='UTF-8'?>"));
+        let mut out = format!(
+            "{}\n",
+            self.declaration.as_deref().unwrap_or("<?xml version='1.0' encoding='UTF-8'?>")
+        );
         let ends = if pretty { "\n" } else { "" };
         if let Some(doctype) = &self.doctype {
             let _ = writeln!(out, "{doctype}");
@@ -349,8 +392,8 @@ impl Tree {
         out + if pretty { ends } else { &self.tail }
     }
 
-    /// Returns the XML for a text node (`attribute` is empty) or an attribute value: the source spelling with its entity references if the
-    /// value is unchanged, else `text` escaped.
+    /// Returns the XML for a text node (`attribute` is empty) or an attribute value: the source
+    /// spelling with its entity references if the value is unchanged, else `text` escaped.
     fn as_written(&self, id: Id, attribute: &str, text: &str) -> String {
         let was = self.written.get(&(id, attribute.to_string())).filter(|(was, _)| was == text);
         was.map_or_else(|| escaped(text, !attribute.is_empty()), |(_, written)| written.clone())
@@ -386,7 +429,8 @@ impl Tree {
                     return;
                 }
                 out.push('>');
-                let inner = indent.filter(|_| !node.children.iter().any(|child| self.is_text(*child)));
+                let inner =
+                    indent.filter(|_| !node.children.iter().any(|child| self.is_text(*child)));
                 for child in &node.children {
                     if let Some(depth) = inner {
                         let _ = write!(out, "\n{}", "  ".repeat(depth + 1));
@@ -423,5 +467,7 @@ fn escaped(text: &str, attribute: bool) -> String {
 pub(crate) fn is_name(word: &str) -> bool {
     let rest = |c: char| c.is_alphanumeric() || "_-.·".contains(c);
     word.split(':').count() <= 2
-        && word.split(':').all(|part| part.starts_with(|c: char| c.is_alphabetic() || c == '_') && part.chars().all(rest))
+        && word.split(':').all(|part| {
+            part.starts_with(|c: char| c.is_alphabetic() || c == '_') && part.chars().all(rest)
+        })
 }

@@ -94,10 +94,20 @@ impl Step {
 }
 
 /// The binary operators, from lowest to highest precedence. All are left-associative.
-const OPERATORS: [&[&str]; 7] = [&["or"], &["and"], &["=", "!="], &["<", "<=", ">", ">="], &["+", "-"], &["*", "div", "mod"], &["|"]];
+const OPERATORS: [&[&str]; 7] = [
+    &["or"],
+    &["and"],
+    &["=", "!="],
+    &["<", "<=", ">", ">="],
+    &["+", "-"],
+    &["*", "div", "mod"],
+    &["|"],
+];
 
-const SIGNS: [&str; 22] =
-    ["::", "//", "..", "!=", "<=", ">=", "(", ")", "[", "]", ".", "@", ",", "/", "|", "+", "-", "=", "<", ">", "*", "$"];
+const SIGNS: [&str; 22] = [
+    "::", "//", "..", "!=", "<=", ">=", "(", ")", "[", "]", ".", "@", ",", "/", "|", "+", "-", "=",
+    "<", ">", "*", "$",
+];
 
 #[derive(Debug, Clone, PartialEq)]
 enum Token {
@@ -128,16 +138,23 @@ fn tokens(text: &str) -> Result<Vec<Token>, String> {
             let end = rest[1..].find(first).ok_or("a text is not closed")?;
             out.push(Token::Text(rest[1..=end].to_string()));
             end + 2
-        } else if first.is_ascii_digit() || first == '.' && rest[1..].starts_with(|c: char| c.is_ascii_digit()) {
+        } else if first.is_ascii_digit()
+            || first == '.' && rest[1..].starts_with(|c: char| c.is_ascii_digit())
+        {
             let end = rest.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(rest.len());
-            out.push(Token::Number(rest[..end].parse().map_err(|_| format!("{:?} is no number", &rest[..end]))?));
+            out.push(Token::Number(
+                rest[..end].parse().map_err(|_| format!("{:?} is no number", &rest[..end]))?,
+            ));
             end
         } else if first.is_alphabetic() || first == '_' {
             let end = word(rest);
             out.push(Token::Word(rest[..end].to_string()));
             end
         } else {
-            let sign = SIGNS.into_iter().find(|sign| rest.starts_with(sign)).ok_or_else(|| format!("{first:?} has no meaning"))?;
+            let sign = SIGNS
+                .into_iter()
+                .find(|sign| rest.starts_with(sign))
+                .ok_or_else(|| format!("{first:?} has no meaning"))?;
             out.push(Token::Sign(sign));
             sign.len()
         };
@@ -148,7 +165,9 @@ fn tokens(text: &str) -> Result<Vec<Token>, String> {
 
 /// Returns the length in bytes of the name that starts `text`, including its prefix.
 fn word(text: &str) -> usize {
-    let part = |text: &str| text.find(|c: char| !c.is_alphanumeric() && !"_-.·".contains(c)).unwrap_or(text.len());
+    let part = |text: &str| {
+        text.find(|c: char| !c.is_alphanumeric() && !"_-.·".contains(c)).unwrap_or(text.len())
+    };
     let end = part(text);
     match text[end..].strip_prefix(':') {
         Some(rest) if rest.starts_with('*') => end + 2,
@@ -184,7 +203,8 @@ impl Parser {
         if self.take(sign) { Ok(()) } else { Err("Invalid expression".to_string()) }
     }
 
-    /// Parses an expression whose binary operators have at least the precedence `level`, an index into `OPERATORS`.
+    /// Parses an expression whose binary operators have at least the precedence `level`, an index
+    /// into `OPERATORS`.
     fn binary(&mut self, level: usize) -> Result<Expression, String> {
         let Some(operators) = OPERATORS.get(level) else { return self.operand() };
         // Only `|` binds tighter than unary minus.
@@ -264,7 +284,10 @@ impl Parser {
     }
 
     fn starts_step(&self, ahead: usize) -> bool {
-        matches!(self.tokens.get(self.at + ahead), Some(Token::Word(_) | Token::Sign("*" | "@" | "." | "..")))
+        matches!(
+            self.tokens.get(self.at + ahead),
+            Some(Token::Word(_) | Token::Sign("*" | "@" | "." | ".."))
+        )
     }
 
     /// Parses the remaining steps of a path, each introduced by `/` or `//`.
@@ -287,8 +310,14 @@ impl Parser {
             return Ok(Step::plain(Axis::Parent, Test::Node));
         }
         let mut axis = if self.take("@") { Axis::Attribute } else { Axis::Child };
-        if let (Some(Token::Word(word)), Some(Token::Sign("::"))) = (self.peek(), self.tokens.get(self.at + 1)) {
-            axis = AXES.iter().find(|(name, _)| name == word).ok_or_else(|| format!("there is no axis {word}"))?.1;
+        if let (Some(Token::Word(word)), Some(Token::Sign("::"))) =
+            (self.peek(), self.tokens.get(self.at + 1))
+        {
+            axis = AXES
+                .iter()
+                .find(|(name, _)| name == word)
+                .ok_or_else(|| format!("there is no axis {word}"))?
+                .1;
             self.at += 2;
         }
         let test = self.test()?;

@@ -38,9 +38,14 @@ pub(crate) struct Simulated {
 struct Refusals(Vec<(Vec<String>, Output)>);
 
 impl Packages<'_> {
-    /// Returns the output of the simulation `command`, which ends with the packages `todo`, derived from a cached simulation that also
-    /// covers later tasks' packages; runs that first if needed. Returns `None` if the task needs a simulation of its own.
-    pub(super) fn simulated_ahead(&mut self, command: &Command, todo: &[Spec]) -> Result<Option<Output>, ModuleError> {
+    /// Returns the output of the simulation `command`, which ends with the packages `todo`, derived
+    /// from a cached simulation that also covers later tasks' packages; runs that first if needed.
+    /// Returns `None` if the task needs a simulation of its own.
+    pub(super) fn simulated_ahead(
+        &mut self,
+        command: &Command,
+        todo: &[Spec],
+    ) -> Result<Option<Output>, ModuleError> {
         let Some((words, own)) = self.split_plain_install(command, todo)? else { return Ok(None) };
         if let Some(refusal) = self.refusal(words, &own) {
             return Ok(Some(refusal));
@@ -49,7 +54,9 @@ impl Packages<'_> {
         let there = expected.with_unfinished();
         let holds = |simulated: &Simulated| {
             let is_known = own.iter().all(|name| simulated.joint.knows(name));
-            let is_alike = simulated.command == words && simulated.lists == lists && simulated.held == expected.held;
+            let is_alike = simulated.command == words
+                && simulated.lists == lists
+                && simulated.held == expected.held;
             is_known && is_alike && simulated.joint.fits(&there)
         };
         if !self.host.kept.get::<Simulated>().is_some_and(holds) {
@@ -63,15 +70,25 @@ impl Packages<'_> {
         let is_live = self.host.is_live();
         let Simulated { joint, not_upgraded, served, .. } = self.host.kept.of::<Simulated>();
         let is_done = |name: &str| there.get(name) != joint.version_before(name);
-        let share = joint.share_of(&own, is_done).filter(|share| is_live || joint.is_certain(&own, share, is_done));
-        tracing::debug!(packages = own.len(), is_usable = share.is_some(), "looked up the task in the batched apt simulation");
+        let share = joint
+            .share_of(&own, is_done)
+            .filter(|share| is_live || joint.is_certain(&own, share, is_done));
+        tracing::debug!(
+            packages = own.len(),
+            is_usable = share.is_some(),
+            "looked up the task in the batched apt simulation"
+        );
         served.iter_mut().for_each(|served| *served += usize::from(share.is_some()));
-        Ok(share.map(|share| Output { stdout: joint.printed(&share, &own, *not_upgraded).into_bytes(), ..Output::default() }))
+        Ok(share.map(|share| Output {
+            stdout: joint.printed(&share, &own, *not_upgraded).into_bytes(),
+            ..Output::default()
+        }))
     }
 
     /// Returns true if a plan has simulated this package together with those of all later tasks.
     pub(in crate::packages) fn is_simulated(&self, name: &str) -> bool {
-        let simulated = self.host.kept.get::<Simulated>().filter(|simulated| simulated.served.is_some());
+        let simulated =
+            self.host.kept.get::<Simulated>().filter(|simulated| simulated.served.is_some());
         simulated.is_some_and(|simulated| simulated.joint.knows(name))
     }
 
@@ -80,7 +97,9 @@ impl Packages<'_> {
     /// for the current task alone.
     fn refusal(&mut self, words: &[String], names: &[&str]) -> Option<Output> {
         let refusals = &self.host.of_plan.get::<Refusals>().filter(|_| !self.host.is_live())?.0;
-        let is_of_these = |(command, said): &&(Vec<String>, Output)| command == words && names.iter().any(|name| is_missing(name, said));
+        let is_of_these = |(command, said): &&(Vec<String>, Output)| {
+            command == words && names.iter().any(|name| is_missing(name, said))
+        };
         refusals.iter().find(is_of_these).map(|(_, said)| said.clone())
     }
 
@@ -96,15 +115,27 @@ impl Packages<'_> {
         let (words, names) = command.argv.split_at(command.argv.len().saturating_sub(own.len()));
         // A package that is unpacked and only needs configuring is not a transaction step. The task
         // that names it handles it.
-        let is_new = |name: &&str| is_plain(name) && !installed.versions.contains_key(*name) && !installed.is_unfinished(name);
-        let is_plain_install = words.ends_with(&["install".into(), "--".into()]) && names == own && own.iter().all(is_new);
+        let is_new = |name: &&str| {
+            is_plain(name)
+                && !installed.versions.contains_key(*name)
+                && !installed.is_unfinished(name)
+        };
+        let is_plain_install = words.ends_with(&["install".into(), "--".into()])
+            && names == own
+            && own.iter().all(is_new);
         Ok(is_plain_install.then_some((words, own)))
     }
 
     /// Simulates and caches one transaction for `own` and the packages of later tasks. `words` is
     /// `command` without packages. Returns false if no later task is known to need a new package.
-    fn simulate_later(&mut self, command: &Command, words: &[String], own: &[&str]) -> Result<bool, ModuleError> {
-        if let Some(served) = self.host.kept.take::<Simulated>().and_then(|earlier| earlier.served) {
+    fn simulate_later(
+        &mut self,
+        command: &Command,
+        words: &[String],
+        own: &[&str],
+    ) -> Result<bool, ModuleError> {
+        if let Some(served) = self.host.kept.take::<Simulated>().and_then(|earlier| earlier.served)
+        {
             self.note_served(served);
         }
         let (waiting, guessed) = (self.host.packages_later.clone(), self.guessed_packages());
@@ -112,7 +143,9 @@ impl Packages<'_> {
         let all = self.with_new(&certain, &guessed, words)?;
         if all.len() > certain.len() {
             let simulated = self.simulate_all(command, words, &all)?;
-            if simulated.joint.len() > 0 || all.iter().all(|name| self.refusal(words, &[name]).is_some()) {
+            if simulated.joint.len() > 0
+                || all.iter().all(|name| self.refusal(words, &[name]).is_some())
+            {
                 self.host.kept.set(Simulated { served: Some(0), ..simulated });
                 return Ok(true);
             }
@@ -125,17 +158,37 @@ impl Packages<'_> {
         Ok(certain.len() > own.len())
     }
 
-    /// Returns `names`, followed by up to `MOST` of `later` that are neither installed nor known to be missing from the lists.
-    fn with_new<'a>(&mut self, names: &[&'a str], later: &'a [String], words: &[String]) -> Result<Vec<&'a str>, ModuleError> {
-        let (installed, mut seen) = (self.expected()?, names.iter().copied().collect::<HashSet<_>>());
-        let is_new = |name: &&str| is_plain(name) && !installed.versions.contains_key(*name) && !installed.is_unfinished(name);
+    /// Returns `names`, followed by up to `MOST` of `later` that are neither installed nor known to
+    /// be missing from the lists.
+    fn with_new<'a>(
+        &mut self,
+        names: &[&'a str],
+        later: &'a [String],
+        words: &[String],
+    ) -> Result<Vec<&'a str>, ModuleError> {
+        let (installed, mut seen) =
+            (self.expected()?, names.iter().copied().collect::<HashSet<_>>());
+        let is_new = |name: &&str| {
+            is_plain(name)
+                && !installed.versions.contains_key(*name)
+                && !installed.is_unfinished(name)
+        };
         let new = later.iter().map(String::as_str).filter(is_new).filter(|name| seen.insert(name));
-        Ok(names.iter().copied().chain(new.filter(|name| self.refusal(words, &[name]).is_none()).take(MOST)).collect())
+        Ok(names
+            .iter()
+            .copied()
+            .chain(new.filter(|name| self.refusal(words, &[name]).is_none()).take(MOST))
+            .collect())
     }
 
     /// Simulates one transaction for the packages `asked`, except those that apt rejects. `words`
     /// is `command` without packages.
-    fn simulate_all(&mut self, command: &Command, words: &[String], asked: &[&str]) -> Result<Simulated, ModuleError> {
+    fn simulate_all(
+        &mut self,
+        command: &Command,
+        words: &[String],
+        asked: &[&str],
+    ) -> Result<Simulated, ModuleError> {
         tracing::debug!(packages = asked.len(), "simulating one apt transaction for several tasks");
         let (mut left, mut said) = (asked.to_vec(), String::new());
         for _ in 0..MAX_ATTEMPTS {
@@ -158,6 +211,13 @@ impl Packages<'_> {
             self.learn_offers(&mut joint)?;
         }
         let (lists, held) = (self.lists_fetched(), self.expected()?.held.clone());
-        Ok(Simulated { command: words.to_vec(), lists, held, not_upgraded: not_upgraded(&said), served: None, joint })
+        Ok(Simulated {
+            command: words.to_vec(),
+            lists,
+            held,
+            not_upgraded: not_upgraded(&said),
+            served: None,
+            joint,
+        })
     }
 }

@@ -72,15 +72,30 @@ impl Packages<'_> {
     /// Runs `apt-get update`, with retries, unless the lists are newer than `valid_for` seconds.
     /// Returns true if it ran or, in a plan, would run. `record` reports the update as a change,
     /// for tasks that request nothing else.
-    pub fn fetch_lists(&mut self, valid_for: u64, retries: Retries, options: &AptOptions, record: bool) -> Result<bool, ModuleError> {
-        let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
+    pub fn fetch_lists(
+        &mut self,
+        valid_for: u64,
+        retries: Retries,
+        options: &AptOptions,
+        record: bool,
+    ) -> Result<bool, ModuleError> {
+        let now =
+            SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
         if valid_for > 0 && self.lists_fetched() + valid_for > now {
             return Ok(false);
         }
         if record {
-            let change = protocol::change::Change::new(protocol::change::Action::Update, PACKAGE_LISTS, LISTS);
+            let change = protocol::change::Change::new(
+                protocol::change::Action::Update,
+                PACKAGE_LISTS,
+                LISTS,
+            );
             let fetched = self.lists_fetched();
-            self.host.record(change.field("fetched", fetched, protocol::value::Value::unknown("when the lists are fetched")));
+            self.host.record(change.field(
+                "fetched",
+                fetched,
+                protocol::value::Value::unknown("when the lists are fetched"),
+            ));
         }
         self.expect_new_lists();
         let command = self.apt_get(options, &["update"]);
@@ -88,8 +103,11 @@ impl Packages<'_> {
         loop {
             let Some(output) = self.host.perform(&command)? else { return Ok(true) };
             let said = output.errors();
-            // apt-get update exits 0 when some lists could not be fetched, with lines that start with W: or E:.
-            if output.success() && !said.lines().any(|l| l.starts_with("E:") || l.contains("Failed to fetch")) {
+            // apt-get update exits 0 when some lists could not be fetched, with lines that start
+            // with W: or E:.
+            if output.success()
+                && !said.lines().any(|l| l.starts_with("E:") || l.contains("Failed to fetch"))
+            {
                 break;
             }
             if tries >= retries.times {
@@ -100,8 +118,12 @@ impl Packages<'_> {
             std::thread::sleep(Duration::from_secs((1 << tries.min(16)).min(retries.longest)));
             tries += 1;
         }
-        let _ =
-            std::fs::File::options().create(true).truncate(true).write(true).open(STAMP).and_then(|f| f.set_modified(SystemTime::now()));
+        let _ = std::fs::File::options()
+            .create(true)
+            .truncate(true)
+            .write(true)
+            .open(STAMP)
+            .and_then(|f| f.set_modified(SystemTime::now()));
         Ok(true)
     }
 
@@ -119,7 +141,9 @@ impl Packages<'_> {
         self.mend_dpkg(&options.dpkg_options, options.lock_timeout)?;
         let mut specs = self.specs(names, wanted)?;
         self.name_architectures(&mut specs, options)?;
-        specs.iter().for_each(|spec| self.host.declare(KIND, &*spec.name, wanted == Wanted::Absent));
+        specs
+            .iter()
+            .for_each(|spec| self.host.declare(KIND, &*spec.name, wanted == Wanted::Absent));
         let todo = self.todo(&specs, wanted, options)?;
         if wanted != Wanted::Absent {
             self.keep_asked(&specs)?;
@@ -127,18 +151,28 @@ impl Packages<'_> {
         if todo.is_empty() {
             return Ok(None);
         }
-        let mut words = vec![if wanted == Wanted::Absent { "remove" } else { "install" }.to_string()];
+        let mut words =
+            vec![if wanted == Wanted::Absent { "remove" } else { "install" }.to_string()];
         words.extend((wanted == Wanted::Absent && options.purge).then(|| "--purge".to_string()));
-        words.extend((options.autoremove && wanted == Wanted::Absent).then(|| "--auto-remove".to_string()));
-        words.extend((options.only_upgrade && wanted != Wanted::Absent).then(|| "--only-upgrade".to_string()));
+        words.extend(
+            (options.autoremove && wanted == Wanted::Absent).then(|| "--auto-remove".to_string()),
+        );
+        words.extend(
+            (options.only_upgrade && wanted != Wanted::Absent)
+                .then(|| "--only-upgrade".to_string()),
+        );
         words.push("--".into());
         words.extend(todo.iter().map(|s| s.argument()));
         let output = self.transaction(&words, options, &todo, names, lists_to_come)?;
         if output.is_some() && self.host.is_live() {
             let installed = self.dpkg()?;
-            let is_stood_for = |s: &Spec| s.is_provided(&installed) || installed.foreign.contains(&s.name);
-            let is_there = |s: &Spec| s.installed(&installed).is_some() || wanted != Wanted::Absent && is_stood_for(s);
-            let held_back = |s: &&Spec| is_there(s) == (wanted == Wanted::Absent) && !options.only_upgrade;
+            let is_stood_for =
+                |s: &Spec| s.is_provided(&installed) || installed.foreign.contains(&s.name);
+            let is_there = |s: &Spec| {
+                s.installed(&installed).is_some() || wanted != Wanted::Absent && is_stood_for(s)
+            };
+            let held_back =
+                |s: &&Spec| is_there(s) == (wanted == Wanted::Absent) && !options.only_upgrade;
             let left: Vec<String> = todo.iter().filter(held_back).map(|s| s.name.clone()).collect();
             if !left.is_empty() {
                 return Err(did_not_converge(&left, wanted));
@@ -147,8 +181,8 @@ impl Packages<'_> {
         Ok(output)
     }
 
-    /// Parses package names into specs, expanding wildcards such as `hel?o` to all matching available packages, or installed ones for a
-    /// removal.
+    /// Parses package names into specs, expanding wildcards such as `hel?o` to all matching
+    /// available packages, or installed ones for a removal.
     fn specs(&mut self, names: &[String], wanted: Wanted) -> Result<Vec<Spec>, ModuleError> {
         let mut specs: Vec<Spec> = Vec::new();
         let installed = self.dpkg()?;
@@ -161,36 +195,63 @@ impl Packages<'_> {
                 Wanted::Absent => {
                     // A pattern matches foreign-architecture packages only if it includes an
                     // architecture.
-                    let is_meant = |name: &&String| installed.name_of(name) == *name && (spec.name.contains(':') || !name.contains(':'));
+                    let is_meant = |name: &&String| {
+                        installed.name_of(name) == *name
+                            && (spec.name.contains(':') || !name.contains(':'))
+                    };
                     installed.versions.keys().filter(is_meant).cloned().collect()
                 }
                 _ => {
-                    let argv = ["apt-cache".to_string()].into_iter().chain(self.lists_of_apt()?).chain(["pkgnames".into()]);
-                    self.host.query(&Command { environment: plain(), ..Command::new(argv) })?.text().lines().map(str::to_string).collect()
+                    let argv = ["apt-cache".to_string()]
+                        .into_iter()
+                        .chain(self.lists_of_apt()?)
+                        .chain(["pkgnames".into()]);
+                    self.host
+                        .query(&Command { environment: plain(), ..Command::new(argv) })?
+                        .text()
+                        .lines()
+                        .map(str::to_string)
+                        .collect()
                 }
             };
-            let mut fitting: Vec<String> = known.into_iter().filter(|n| protocol::wildcard::matches(&spec.name, n)).collect();
+            let mut fitting: Vec<String> =
+                known.into_iter().filter(|n| protocol::wildcard::matches(&spec.name, n)).collect();
             fitting.sort();
             if fitting.is_empty() && wanted != Wanted::Absent {
                 return Err(no_such_package(&spec.name).into());
             }
-            let more = fitting.into_iter().filter(|name| !specs.iter().any(|s| s.name == *name)).collect::<Vec<_>>();
+            let more = fitting
+                .into_iter()
+                .filter(|name| !specs.iter().any(|s| s.name == *name))
+                .collect::<Vec<_>>();
             specs.extend(more.into_iter().map(|name| Spec { name, version: spec.version.clone() }));
         }
         Ok(specs)
     }
 
     /// Returns the packages that are not in the desired state.
-    fn todo(&mut self, specs: &[Spec], wanted: Wanted, options: &AptOptions) -> Result<Vec<Spec>, ModuleError> {
+    fn todo(
+        &mut self,
+        specs: &[Spec],
+        wanted: Wanted,
+        options: &AptOptions,
+    ) -> Result<Vec<Spec>, ModuleError> {
         let installed = self.dpkg()?;
         // Earlier tasks of the plan may install a package that provides the name.
-        let is_open = |spec: &Spec| spec.installed(&installed).is_none() && self.planned(&spec.name).is_none();
+        let is_open = |spec: &Spec| {
+            spec.installed(&installed).is_none() && self.planned(&spec.name).is_none()
+        };
         let installed = if specs.iter().any(is_open) { self.expected()? } else { installed };
         let mut todo: Vec<Spec> = Vec::new();
         let mut asked = Vec::new();
-        let provided: Vec<&Spec> = specs.iter().filter(|spec| wanted != Wanted::Absent && spec.is_provided(&installed)).collect();
-        let to_be_had = if provided.is_empty() { HashMap::new() } else { self.policy(&provided, options)? };
-        let is_virtual = |spec: &Spec| to_be_had.get(&spec.name).is_none_or(|policy| policy.candidate.is_none());
+        let provided: Vec<&Spec> = specs
+            .iter()
+            .filter(|spec| wanted != Wanted::Absent && spec.is_provided(&installed))
+            .collect();
+        let to_be_had =
+            if provided.is_empty() { HashMap::new() } else { self.policy(&provided, options)? };
+        let is_virtual =
+            |spec: &Spec| to_be_had.get(&spec.name).is_none_or(|policy| policy.candidate.is_none());
         for spec in specs {
             let has = match self.planned(&spec.name) {
                 Some(planned) => planned,
@@ -200,14 +261,17 @@ impl Packages<'_> {
             // An empty version is known only after apply: the package was just installed, or the
             // name is provided by another package.
             match (wanted, &has) {
-                (Wanted::Absent, None) if !(options.purge && installed.configured.contains(&spec.name)) => {}
+                (Wanted::Absent, None)
+                    if !(options.purge && installed.configured.contains(&spec.name)) => {}
                 (Wanted::Absent, _) => todo.push(spec.clone()),
                 (_, None) if options.only_upgrade => {}
                 (_, None) if !spec.needs_version_lookup() => todo.push(spec.clone()),
                 (_, None) => asked.push((spec.clone(), None)),
                 (_, Some(version)) if version.is_empty() => {}
                 (Wanted::Present, Some(version)) if spec.accepts(version) => {}
-                (Wanted::Present, Some(_)) if !spec.needs_version_lookup() => todo.push(spec.clone()),
+                (Wanted::Present, Some(_)) if !spec.needs_version_lookup() => {
+                    todo.push(spec.clone())
+                }
                 (_, Some(version)) => asked.push((spec.clone(), Some(version.clone()))),
             }
         }
@@ -219,22 +283,32 @@ impl Packages<'_> {
 
     /// Returns the packages whose installed version, given in `asked`, differs from apt's best
     /// matching version. Fails if that version does not satisfy the spec.
-    fn newer(&mut self, asked: Vec<(Spec, Option<String>)>, options: &AptOptions) -> Result<Vec<Spec>, ModuleError> {
-        let policy = self.policy(&asked.iter().map(|(spec, _)| spec).collect::<Vec<_>>(), options)?;
+    fn newer(
+        &mut self,
+        asked: Vec<(Spec, Option<String>)>,
+        options: &AptOptions,
+    ) -> Result<Vec<Spec>, ModuleError> {
+        let policy =
+            self.policy(&asked.iter().map(|(spec, _)| spec).collect::<Vec<_>>(), options)?;
         let mut newer = Vec::new();
         for (spec, version) in asked {
             let known = policy.get(&spec.name).cloned().unwrap_or_default();
             let candidate = match &spec.version {
                 // Use the highest matching version, regardless of apt's own candidate.
-                Some((true, _)) => {
-                    known.versions.iter().filter(|v| spec.accepts(v)).max_by(|a, b| crate::packages::others::compare(a, b)).cloned()
-                }
+                Some((true, _)) => known
+                    .versions
+                    .iter()
+                    .filter(|v| spec.accepts(v))
+                    .max_by(|a, b| crate::packages::others::compare(a, b))
+                    .cloned(),
                 _ => known.candidate,
             };
             let Some(candidate) = candidate else {
                 // A pending list update may provide it; otherwise apt-get reports the missing
                 // package.
-                newer.extend(version.is_none_or(|installed| !spec.accepts(&installed)).then_some(spec));
+                newer.extend(
+                    version.is_none_or(|installed| !spec.accepts(&installed)).then_some(spec),
+                );
                 continue;
             };
             if !spec.accepts(&candidate) {
@@ -242,37 +316,60 @@ impl Packages<'_> {
             }
             if version.as_ref() != Some(&candidate) {
                 let exact = spec.version.as_ref().is_some_and(|(exact, _)| *exact);
-                newer.push(if exact { Spec { version: Some((true, candidate)), ..spec } } else { spec });
+                newer.push(if exact {
+                    Spec { version: Some((true, candidate)), ..spec }
+                } else {
+                    spec
+                });
             }
         }
         Ok(newer)
     }
 
     /// Runs `apt-cache policy` and returns each package's candidate and available versions by name.
-    fn policy(&mut self, specs: &[&Spec], options: &AptOptions) -> Result<HashMap<String, Policy>, ModuleError> {
+    fn policy(
+        &mut self,
+        specs: &[&Spec],
+        options: &AptOptions,
+    ) -> Result<HashMap<String, Policy>, ModuleError> {
         let mut argv = vec!["apt-cache".to_string()];
         argv.extend(self.lists_of_apt()?);
-        argv.extend(options.default_release.iter().flat_map(|r| ["-o".to_string(), format!("APT::Default-Release={r}")]));
+        argv.extend(
+            options
+                .default_release
+                .iter()
+                .flat_map(|r| ["-o".to_string(), format!("APT::Default-Release={r}")]),
+        );
         argv.extend(["policy".into(), "--".into()]);
         argv.extend(specs.iter().map(|spec| spec.name.clone()));
-        Ok(parse_policy(&self.host.query(&Command { environment: plain(), ..Command::new(argv) })?.text()))
+        Ok(parse_policy(
+            &self.host.query(&Command { environment: plain(), ..Command::new(argv) })?.text(),
+        ))
     }
 
     /// Warns about a broken package that no task has asked for.
     pub(in crate::packages) fn warn_of_other(&mut self, other: &failure::Broken) {
-        self.host.warn(format!("another package of this host is not ready: {}: {}", other.package, other.why));
+        self.host.warn(format!(
+            "another package of this host is not ready: {}: {}",
+            other.package, other.why
+        ));
     }
 
     /// Builds the command that simulates an apt-get run.
     fn simulation(&mut self, options: &AptOptions, words: &[&str]) -> Result<Command, ModuleError> {
         let mut simulation = self.apt_get(options, words);
-        simulation.argv.splice(1..1, ["--simulate".to_string()].into_iter().chain(self.lists_of_apt()?));
+        simulation
+            .argv
+            .splice(1..1, ["--simulate".to_string()].into_iter().chain(self.lists_of_apt()?));
         Ok(simulation)
     }
 
     /// Drops the steps that earlier tasks of the same plan would already have performed.
     fn not_planned_yet(&mut self, steps: Vec<Step>) -> Vec<Step> {
-        steps.into_iter().filter(|step| !self.is_planned(&step.name, step.after.as_deref())).collect()
+        steps
+            .into_iter()
+            .filter(|step| !self.is_planned(&step.name, step.after.as_deref()))
+            .collect()
     }
 
     fn apt_get(&self, options: &AptOptions, words: &[&str]) -> Command {
@@ -310,8 +407,13 @@ pub(in crate::packages) fn plain() -> Vec<(String, String)> {
 
 /// Builds the error for a failed apt-get run, naming the packages that failed.
 fn apt_failed(verb: &str, output: &Output) -> ModuleError {
-    let failure = Failure::new(format!("apt-get {verb} failed: {}", failure::of_dpkg(output).join("\n")));
-    failure.with("rc", output.code).with("stdout", output.text()).with("stderr", output.errors()).into()
+    let failure =
+        Failure::new(format!("apt-get {verb} failed: {}", failure::of_dpkg(output).join("\n")));
+    failure
+        .with("rc", output.code)
+        .with("stdout", output.text())
+        .with("stderr", output.errors())
+        .into()
 }
 
 /// Builds the error for a package that has no matching version.

@@ -41,7 +41,8 @@ pub(super) struct Control {
 /// Returns the value of a paragraph's field, with its lines joined; empty if there is none.
 pub(super) fn field(paragraph: &str, name: &str) -> String {
     let mut lines = paragraph.lines();
-    let first = lines.find_map(|line| line.split_once(':').filter(|(key, _)| key.eq_ignore_ascii_case(name)));
+    let first = lines
+        .find_map(|line| line.split_once(':').filter(|(key, _)| key.eq_ignore_ascii_case(name)));
     let folded = lines.take_while(|line| line.starts_with([' ', '\t']));
     first.map(|(_, value)| value).into_iter().chain(folded).collect::<String>().trim().to_owned()
 }
@@ -49,7 +50,9 @@ pub(super) fn field(paragraph: &str, name: &str) -> String {
 impl Relation {
     /// Parses `python3:any (>= 3.9)`, dropping the architecture.
     fn parse(text: &str) -> Relation {
-        let (name, bound) = text.split_once('(').map_or((text, None), |(name, rest)| (name, rest.split(')').next()));
+        let (name, bound) = text
+            .split_once('(')
+            .map_or((text, None), |(name, rest)| (name, rest.split(')').next()));
         let bound = bound.map(str::trim).map(|bound| {
             let version = bound.trim_start_matches(['<', '=', '>']);
             (bound[..bound.len() - version.len()].to_owned(), version.trim().to_owned())
@@ -72,39 +75,64 @@ impl Relation {
 impl Control {
     /// Creates an entry with only a name and a version.
     pub(super) fn bare(name: &str, version: &str) -> Control {
-        Control { name: name.into(), version: version.into(), source: (name.into(), version.into()), ..Control::default() }
+        Control {
+            name: name.into(),
+            version: version.into(),
+            source: (name.into(), version.into()),
+            ..Control::default()
+        }
     }
 
     /// Parses one paragraph of `apt-cache show`.
     pub(super) fn parse(paragraph: &str) -> Control {
         let field = |name: &str| field(paragraph, name);
-        let entries = |name: &str| field(name).split(',').filter(|entry| !entry.trim().is_empty()).map(str::to_owned).collect::<Vec<_>>();
-        let relations = |name: &str| entries(name).iter().map(|entry| Relation::parse(entry)).collect::<Vec<_>>();
+        let entries = |name: &str| {
+            field(name)
+                .split(',')
+                .filter(|entry| !entry.trim().is_empty())
+                .map(str::to_owned)
+                .collect::<Vec<_>>()
+        };
+        let relations = |name: &str| {
+            entries(name).iter().map(|entry| Relation::parse(entry)).collect::<Vec<_>>()
+        };
         let mut control = Control::bare(&field("Package"), &field("Version"));
-        for (kind, recommended) in [("Pre-Depends", false), ("Depends", false), ("Recommends", true)] {
-            let need = |entry: &String| Need { any: entry.split('|').map(Relation::parse).collect(), recommended };
+        for (kind, recommended) in
+            [("Pre-Depends", false), ("Depends", false), ("Recommends", true)]
+        {
+            let need = |entry: &String| Need {
+                any: entry.split('|').map(Relation::parse).collect(),
+                recommended,
+            };
             control.needs.extend(entries(kind).iter().map(need));
         }
         control.provides = relations("Provides");
         control.excludes = [relations("Conflicts"), relations("Breaks")].concat();
         if let Some(Relation { name, bound }) = relations("Source").pop() {
-            control.source = (name, bound.map_or_else(|| control.version.clone(), |(_, version)| version));
+            control.source =
+                (name, bound.map_or_else(|| control.version.clone(), |(_, version)| version));
         }
-        control.is_metapackage = METAPACKAGE_SECTIONS.contains(&field("Section").rsplit('/').next().unwrap_or_default());
+        control.is_metapackage =
+            METAPACKAGE_SECTIONS.contains(&field("Section").rsplit('/').next().unwrap_or_default());
         control
     }
 
     /// Returns true if this package is, or provides, the one that `relation` names. Only a
     /// versioned `Provides` can satisfy a version constraint.
     pub(super) fn meets(&self, relation: &Relation) -> bool {
-        let will_do = |own: &Relation| own.bound.as_ref().map_or(relation.bound.is_none(), |(_, version)| relation.accepts(version));
+        let will_do = |own: &Relation| {
+            own.bound
+                .as_ref()
+                .map_or(relation.bound.is_none(), |(_, version)| relation.accepts(version))
+        };
         (self.name == relation.name && relation.accepts(&self.version))
             || self.provides.iter().any(|own| own.name == relation.name && will_do(own))
     }
 
     /// Returns true if the two packages cannot be installed together.
     pub(super) fn clashes_with(&self, other: &Control) -> bool {
-        let excludes = |one: &Control, two: &Control| one.excludes.iter().any(|relation| two.meets(relation));
+        let excludes =
+            |one: &Control, two: &Control| one.excludes.iter().any(|relation| two.meets(relation));
         self.name != other.name && (excludes(self, other) || excludes(other, self))
     }
 }
@@ -125,7 +153,14 @@ mod tests {
             ("a (< 2)", [true, true, false]),
         ] {
             let relation = Relation::parse(text);
-            assert_eq!((relation.name.as_str(), ["2~rc1", "2", "1:1"].map(|version| relation.accepts(version))), ("a", accepted), "{text}");
+            assert_eq!(
+                (
+                    relation.name.as_str(),
+                    ["2~rc1", "2", "1:1"].map(|version| relation.accepts(version))
+                ),
+                ("a", accepted),
+                "{text}"
+            );
         }
     }
 
@@ -134,8 +169,12 @@ mod tests {
         let post = Control::parse(
             "Package: post\nSource: mail (3)\nVersion: 3+b1\nprovides: mta,\n api (= 7)\nConflicts: mta\nSection: universe/metapackages\n",
         );
-        let met = ["post", "post (>> 3)", "post (<< 3)", "mta", "mta (>= 1)", "api (>= 7)", "api (>> 7)"];
-        assert_eq!(met.map(|text| post.meets(&Relation::parse(text))), [true, true, false, true, false, true, false]);
+        let met =
+            ["post", "post (>> 3)", "post (<< 3)", "mta", "mta (>= 1)", "api (>= 7)", "api (>> 7)"];
+        assert_eq!(
+            met.map(|text| post.meets(&Relation::parse(text))),
+            [true, true, false, true, false, true, false]
+        );
         assert_eq!((&post.source, post.is_metapackage), (&("mail".into(), "3".into()), true));
         let other = Control::parse("Package: other\nVersion: 1\nProvides: mta\n");
         assert!(post.clashes_with(&other) && other.clashes_with(&post));

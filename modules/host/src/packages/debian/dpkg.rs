@@ -11,8 +11,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::SystemTime;
 
-/// States in which dpkg leaves a package whose installation was interrupted, or whose script failed (dpkg(1)).
-const UNFINISHED: [&str; 5] = [" half-installed", " unpacked", " half-configured", " triggers-awaited", " triggers-pending"];
+/// States in which dpkg leaves a package whose installation was interrupted, or whose script failed
+/// (dpkg(1)).
+const UNFINISHED: [&str; 5] =
+    [" half-installed", " unpacked", " half-configured", " triggers-awaited", " triggers-pending"];
 
 /// dpkg's package database. Packages use apt's names: `libc6` has the native architecture or `all`,
 /// and `libc6:i386` a foreign one.
@@ -55,7 +57,9 @@ impl Record<'_> {
             // for the colon.
             let (field, place) = match line.as_bytes() {
                 [] => {
-                    all.extend(Some(std::mem::take(&mut record)).filter(|record| !record.name.is_empty()));
+                    all.extend(
+                        Some(std::mem::take(&mut record)).filter(|record| !record.name.is_empty()),
+                    );
                     continue;
                 }
                 [b'P', b'a', ..] => ("Package:", &mut record.name),
@@ -77,30 +81,46 @@ impl Installed {
     /// Reads dpkg's status file.
     pub(in crate::packages) fn parse(text: &str) -> Installed {
         let records = Record::all(text);
-        let dpkg = records.iter().find(|record| record.name == "dpkg" && !record.status.ends_with(" config-files"));
+        let dpkg = records
+            .iter()
+            .find(|record| record.name == "dpkg" && !record.status.ends_with(" config-files"));
         let native = dpkg.map(|dpkg| dpkg.arch.to_owned()).filter(|native| !native.is_empty());
         let mut found = Installed { native, ..Installed::default() };
         records.into_iter().for_each(|record| found.take(record, false));
         found
     }
 
-    /// Applies the entries of dpkg's journal, which an interrupted dpkg had not yet written to its status file.
+    /// Applies the entries of dpkg's journal, which an interrupted dpkg had not yet written to its
+    /// status file.
     pub(in crate::packages) fn amend(&mut self, journal: &str) {
-        let paragraphs = journal.split("\nPackage: ").map(|rest| format!("Package: {}", rest.trim_start_matches("Package: ")));
-        paragraphs.for_each(|paragraph| Record::all(&paragraph).into_iter().for_each(|record| self.take(record, true)));
+        let paragraphs = journal
+            .split("\nPackage: ")
+            .map(|rest| format!("Package: {}", rest.trim_start_matches("Package: ")));
+        paragraphs.for_each(|paragraph| {
+            Record::all(&paragraph).into_iter().for_each(|record| self.take(record, true))
+        });
     }
 
     /// Returns the database after `changes`. Each change has apt's package name and the new
     /// paragraph, or `None` for a removal.
-    pub(in crate::packages) fn after<'a>(&self, changes: impl Iterator<Item = (&'a str, Option<&'a str>)> + Clone) -> Installed {
+    pub(in crate::packages) fn after<'a>(
+        &self,
+        changes: impl Iterator<Item = (&'a str, Option<&'a str>)> + Clone,
+    ) -> Installed {
         let (mut after, native) = (self.clone(), self.architecture().unwrap_or_default());
-        let names = changes.clone().flat_map(|(name, _)| [name.to_owned(), format!("{name}:all"), format!("{name}:{native}")]);
+        let names = changes.clone().flat_map(|(name, _)| {
+            [name.to_owned(), format!("{name}:all"), format!("{name}:{native}")]
+        });
         let names: HashSet<String> = names.collect();
         after.versions.retain(|name, _| !names.contains(name));
         after.unfinished.retain(|(name, _)| !names.contains(name));
         after.providers.retain(|(name, _)| !names.contains(name));
-        after.provided = after.providers.iter().flat_map(|(_, provided)| provided.clone()).collect();
-        changes.filter_map(|(_, paragraph)| paragraph).flat_map(Record::all).for_each(|record| after.take(record, false));
+        after.provided =
+            after.providers.iter().flat_map(|(_, provided)| provided.clone()).collect();
+        changes
+            .filter_map(|(_, paragraph)| paragraph)
+            .flat_map(Record::all)
+            .for_each(|record| after.take(record, false));
         after
     }
 
@@ -118,7 +138,8 @@ impl Installed {
     /// Returns apt's name for a package, which omits the architecture if it is native.
     pub(in crate::packages) fn name_of<'a>(&self, written: &'a str) -> &'a str {
         let Some((name, architecture)) = written.split_once(':') else { return written };
-        let is_own = ["", "all", "any", "native"].contains(&architecture) || self.architecture().is_none_or(|own| own == architecture);
+        let is_own = ["", "all", "any", "native"].contains(&architecture)
+            || self.architecture().is_none_or(|own| own == architecture);
         if is_own { name } else { written }
     }
 
@@ -127,7 +148,8 @@ impl Installed {
         self.unfinished.iter().any(|(unfinished, _)| unfinished == name)
     }
 
-    /// Returns the version of each installed package by name, including half-installed and unconfigured ones.
+    /// Returns the version of each installed package by name, including half-installed and
+    /// unconfigured ones.
     pub(in crate::packages) fn with_unfinished(&self) -> HashMap<String, String> {
         self.versions
             .iter()
@@ -165,7 +187,10 @@ impl Installed {
             self.versions.insert(full.clone(), version.to_string());
         }
         self.versions.insert(name.to_string(), version.to_string());
-        let provides: Vec<String> = provides.split(',').filter_map(|p| p.split_whitespace().next().map(str::to_string)).collect();
+        let provides: Vec<String> = provides
+            .split(',')
+            .filter_map(|p| p.split_whitespace().next().map(str::to_string))
+            .collect();
         self.provided.extend(provides.iter().cloned());
         self.providers.extend((!provides.is_empty()).then_some((full, provides)));
     }
@@ -186,13 +211,17 @@ impl Packages<'_> {
             let found = std::fs::metadata(path).ok();
             found.map_or((None, 0, 0), |found| (found.modified().ok(), found.len(), found.ino()))
         });
-        if let Some(known) = self.host.kept.get::<DpkgStatus>().filter(|known| known.files == files) {
+        if let Some(known) = self.host.kept.get::<DpkgStatus>().filter(|known| known.files == files)
+        {
             return Ok(Arc::clone(&known.installed));
         }
-        let text =
-            std::fs::read(STATUS).map_err(|e| Failure::new(format!("cannot read {STATUS}: {e}")).hint("is this a Debian-like host?"))?;
+        let text = std::fs::read(STATUS).map_err(|e| {
+            Failure::new(format!("cannot read {STATUS}: {e}")).hint("is this a Debian-like host?")
+        })?;
         // Validating UTF-8 is many times faster than a lossy conversion, which is rarely needed.
-        let mut installed = Installed::parse(&str::from_utf8(&text).map_or_else(|_| String::from_utf8_lossy(&text), Into::into));
+        let mut installed = Installed::parse(
+            &str::from_utf8(&text).map_or_else(|_| String::from_utf8_lossy(&text), Into::into),
+        );
         let journal = journal();
         installed.amend(&journal);
         let installed = Arc::new(installed);
@@ -212,17 +241,32 @@ pub(in crate::packages) fn parse_simulation(text: &str) -> Vec<Step> {
     let mut steps: Vec<Step> = Vec::new();
     for line in text.lines() {
         let mut words = line.split_whitespace();
-        let (Some(verb @ ("Inst" | "Remv" | "Purg")), Some(name)) = (words.next(), words.next()) else { continue };
+        let (Some(verb @ ("Inst" | "Remv" | "Purg")), Some(name)) = (words.next(), words.next())
+        else {
+            continue;
+        };
         let rest: Vec<&str> = words.collect();
-        let before = rest.first().and_then(|w| w.strip_prefix('[')).map(|w| w.trim_end_matches(']').to_string());
-        let after = rest.iter().find_map(|w| w.strip_prefix('(')).map(|v| v.trim_end_matches(')').to_string());
+        let before = rest
+            .first()
+            .and_then(|w| w.strip_prefix('['))
+            .map(|w| w.trim_end_matches(']').to_string());
+        let after = rest
+            .iter()
+            .find_map(|w| w.strip_prefix('('))
+            .map(|v| v.trim_end_matches(')').to_string());
         if steps.iter().any(|s| s.name == name) {
             continue;
         }
         // `(1.22.1-9 Debian:12.5/stable [amd64])`, but `(1.0 repo.example.org [all])`.
         let origin = rest.iter().skip_while(|word| !word.starts_with('(')).nth(1);
         let homemade = origin.is_some_and(|origin| !origin.contains([':', '/', '[']));
-        steps.push(Step { name: name.to_owned(), before, after: after.filter(|_| verb == "Inst"), unknown: false, homemade });
+        steps.push(Step {
+            name: name.to_owned(),
+            before,
+            after: after.filter(|_| verb == "Inst"),
+            unknown: false,
+            homemade,
+        });
     }
     steps
 }
@@ -230,23 +274,40 @@ pub(in crate::packages) fn parse_simulation(text: &str) -> Vec<Step> {
 /// Returns the path of a package's archive, if it is in apt's cache.
 pub(in crate::packages) fn archive_in_cache(name: &str) -> Option<PathBuf> {
     let start = format!("{name}_");
-    let is_of_package = |path: &PathBuf| path.file_name().is_some_and(|file| file.to_string_lossy().starts_with(&start));
-    std::fs::read_dir(ARCHIVES).into_iter().flatten().flatten().map(|entry| entry.path()).filter(is_of_package).max()
+    let is_of_package = |path: &PathBuf| {
+        path.file_name().is_some_and(|file| file.to_string_lossy().starts_with(&start))
+    };
+    std::fs::read_dir(ARCHIVES)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .map(|entry| entry.path())
+        .filter(is_of_package)
+        .max()
 }
 
 /// Returns the paths outside `/usr` of each named package that is installed.
 pub fn installed_files(names: &[String]) -> Vec<PackageFiles> {
-    let installed = Installed::parse(&String::from_utf8_lossy(&std::fs::read(STATUS).unwrap_or_default()));
+    let installed =
+        Installed::parse(&String::from_utf8_lossy(&std::fs::read(STATUS).unwrap_or_default()));
     // The list of a removed package contains only its remaining files.
     let is_here = |name: &&String| installed.versions.contains_key(*name);
     let list = |name: &String| {
-        let of_architecture =
-            || installed.versions.keys().find(|known| known.strip_prefix(name.as_str()).is_some_and(|rest| rest.starts_with(':')));
+        let of_architecture = || {
+            installed.versions.keys().find(|known| {
+                known.strip_prefix(name.as_str()).is_some_and(|rest| rest.starts_with(':'))
+            })
+        };
         let read = |name: &str| std::fs::read(format!("{LISTS}/{name}.list")).ok();
         // A list's file name includes the architecture only if the package can be installed for
         // several architectures.
-        let listed = read(name).or_else(|| read(of_architecture()?)).or_else(|| read(without_architecture(name)))?;
-        Some(PackageFiles { name: name.clone(), paths: parse_installed(&String::from_utf8_lossy(&listed)) })
+        let listed = read(name)
+            .or_else(|| read(of_architecture()?))
+            .or_else(|| read(without_architecture(name)))?;
+        Some(PackageFiles {
+            name: name.clone(),
+            paths: parse_installed(&String::from_utf8_lossy(&listed)),
+        })
     };
     names.iter().filter(is_here).filter_map(list).collect()
 }
@@ -285,7 +346,11 @@ pub(in crate::packages) fn parse_policy(text: &str) -> HashMap<String, Policy> {
         let Some(policy) = name.as_ref().and_then(|n| found.get_mut(n)) else { continue };
         if let Some(version) = line.trim_start().strip_prefix("Candidate:") {
             policy.candidate = Some(version.trim().to_string()).filter(|v| v != "(none)");
-        } else if let Some(version) = line.strip_prefix("     ").or_else(|| line.strip_prefix(" *** ")).filter(|l| !l.starts_with(' ')) {
+        } else if let Some(version) = line
+            .strip_prefix("     ")
+            .or_else(|| line.strip_prefix(" *** "))
+            .filter(|l| !l.starts_with(' '))
+        {
             policy.versions.extend(version.split_whitespace().next().map(str::to_string));
         }
     }
@@ -315,13 +380,31 @@ mod tests {
 
     #[test]
     fn packages_of_other_architectures_have_names_of_their_own() {
-        let there = |name: &str, arch: &str| format!("Package: {name}\nStatus: hold ok installed\nArchitecture: {arch}\nVersion: 1\n\n");
-        let found = Installed::parse(&[there("a", "i386"), there("b", "all"), there("dpkg", "amd64"), there("e", "amd64")].concat());
-        assert_eq!(["a", "a:i386", "b", "e", "e:i386"].map(|name| found.has(name)), [false, true, true, true, false]);
+        let there = |name: &str, arch: &str| {
+            format!(
+                "Package: {name}\nStatus: hold ok installed\nArchitecture: {arch}\nVersion: 1\n\n"
+            )
+        };
+        let found = Installed::parse(
+            &[there("a", "i386"), there("b", "all"), there("dpkg", "amd64"), there("e", "amd64")]
+                .concat(),
+        );
+        assert_eq!(
+            ["a", "a:i386", "b", "e", "e:i386"].map(|name| found.has(name)),
+            [false, true, true, true, false]
+        );
         assert!(found.held.contains("a:i386") && !found.held.contains("a"));
-        assert_eq!(["a:i386", "a:amd64", "a:any", "a"].map(|name| found.name_of(name)), ["a:i386", "a", "a", "a"]);
-        let steps = parse_simulation("Inst a (1 Debian:12/stable [amd64])\nInst a:i386 (1 Debian:12/stable [i386])\n");
-        assert_eq!(steps.iter().map(|step| step.name.as_str()).collect::<Vec<_>>(), ["a", "a:i386"]);
+        assert_eq!(
+            ["a:i386", "a:amd64", "a:any", "a"].map(|name| found.name_of(name)),
+            ["a:i386", "a", "a", "a"]
+        );
+        let steps = parse_simulation(
+            "Inst a (1 Debian:12/stable [amd64])\nInst a:i386 (1 Debian:12/stable [i386])\n",
+        );
+        assert_eq!(
+            steps.iter().map(|step| step.name.as_str()).collect::<Vec<_>>(),
+            ["a", "a:i386"]
+        );
     }
 
     #[test]
@@ -329,7 +412,10 @@ mod tests {
         let steps = parse_simulation(
             "NOTE: This is only a simulation!\nReading package lists...\nRemv nano [7.2-1]\nInst libx (1.2 Debian:12.5/stable [amd64]) []\nInst curl [7.88.1-10] (7.88.1-11 Debian-Security:12/stable [amd64])\nPurg vim [2:9.0]\nConf libx (1.2 Debian:12.5/stable [amd64])\n",
         );
-        let shown: Vec<_> = steps.iter().map(|s| (s.name.as_str(), s.before.as_deref(), s.after.as_deref())).collect();
+        let shown: Vec<_> = steps
+            .iter()
+            .map(|s| (s.name.as_str(), s.before.as_deref(), s.after.as_deref()))
+            .collect();
         assert_eq!(
             shown,
             [
@@ -343,10 +429,18 @@ mod tests {
 
     #[test]
     fn lists_of_installed_packages() {
-        assert_eq!(parse_installed("/.\n/etc\n/etc/my shop\n/usr\n/usr/bin\n/usr/bin/shop\n"), ["/", "/etc", "/etc/my shop", "/usr"]);
+        assert_eq!(
+            parse_installed("/.\n/etc\n/etc/my shop\n/usr\n/usr/bin\n/usr/bin/shop\n"),
+            ["/", "/etc", "/etc/my shop", "/usr"]
+        );
         let found = installed_files(&["dpkg".into(), "no-such-package".into()]);
         if std::path::Path::new(STATUS).exists() {
-            assert!(found.len() == 1 && found[0].name == "dpkg" && found[0].paths.iter().any(|path| path == "/etc/dpkg"), "{found:?}");
+            assert!(
+                found.len() == 1
+                    && found[0].name == "dpkg"
+                    && found[0].paths.iter().any(|path| path == "/etc/dpkg"),
+                "{found:?}"
+            );
         }
     }
 
@@ -355,7 +449,8 @@ mod tests {
         let found = parse_policy(
             "curl:\n  Installed: 7.87\n  Candidate: 7.88\n  Version table:\n     7.88 500\n        500 http://a b/c amd64 Packages\n *** 7.87 100\n        100 /var/lib/dpkg/status\nvirtual:\n  Installed: (none)\n  Candidate: (none)\n  Version table:\n",
         );
-        let curl = Policy { candidate: Some("7.88".into()), versions: vec!["7.88".into(), "7.87".into()] };
+        let curl =
+            Policy { candidate: Some("7.88".into()), versions: vec!["7.88".into(), "7.87".into()] };
         assert_eq!(found.get("curl"), Some(&curl));
         assert_eq!(found.get("virtual"), Some(&Policy::default()));
     }

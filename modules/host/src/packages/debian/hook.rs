@@ -22,7 +22,11 @@ const ONLY_STEPS: &str = "sed '1,/^$/d'";
 /// the new version, and the action.
 fn to_simulation_format(told: &str, installed: &Installed) -> String {
     let line = |line: &str| {
-        let [name, old, old_arch, _, _, new, new_arch, _, action] = line.splitn(9, ' ').collect::<Vec<_>>()[..] else { return None };
+        let [name, old, old_arch, _, _, new, new_arch, _, action] =
+            line.splitn(9, ' ').collect::<Vec<_>>()[..]
+        else {
+            return None;
+        };
         let full = format!("{name}:{}", if new == "-" { old_arch } else { new_arch });
         let name = installed.name_of(&full);
         // A simulation prints no version for a package of which only configuration files remain.
@@ -52,15 +56,24 @@ impl Packages<'_> {
         command: &Command,
         decide: impl FnOnce(&mut Packages<'_>, &str) -> Result<bool, ModuleError>,
     ) -> Result<Option<(Passage, Output)>, ModuleError> {
-        let (Some(gate), Some(end)) = (Gate::new(), command.argv.iter().position(|word| word == "--")) else { return Ok(None) };
-        let hook = format!("DPkg::Pre-Install-Pkgs::={HOOK}() {{ {}; }}; {HOOK}", gate.script(ONLY_STEPS));
+        let (Some(gate), Some(end)) =
+            (Gate::new(), command.argv.iter().position(|word| word == "--"))
+        else {
+            return Ok(None);
+        };
+        let hook =
+            format!("DPkg::Pre-Install-Pkgs::={HOOK}() {{ {}; }}; {HOOK}", gate.script(ONLY_STEPS));
         let mut command = command.clone();
-        command.argv.splice(end..end, ["-o".into(), hook, "-o".into(), format!("DPkg::Tools::Options::{HOOK}()::Version=3")]);
+        command.argv.splice(
+            end..end,
+            ["-o".into(), hook, "-o".into(), format!("DPkg::Tools::Options::{HOOK}()::Version=3")],
+        );
         let mut is_understood = true;
         let (passage, output) = self.host.perform_through(gate, &command, |host, told| {
             let mut packages = host.packages();
             let steps = to_simulation_format(told, &*packages.dpkg()?);
-            is_understood = !steps.is_empty() && steps.lines().count() == told.trim_end().lines().count();
+            is_understood =
+                !steps.is_empty() && steps.lines().count() == told.trim_end().lines().count();
             Ok(is_understood && decide(&mut packages, &steps)?)
         })?;
         let has_failed = passage == Passage::NotReached && output.errors().contains(HOOK);
@@ -74,7 +87,11 @@ mod tests {
 
     #[test]
     fn the_hook_tells_what_a_simulation_would() {
-        let there = |name: &str| format!("Package: {name}\nStatus: install ok installed\nArchitecture: amd64\nVersion: 1\n\n");
+        let there = |name: &str| {
+            format!(
+                "Package: {name}\nStatus: install ok installed\nArchitecture: amd64\nVersion: 1\n\n"
+            )
+        };
         let installed = Installed::parse(&["dpkg", "lib", "clock"].map(there).concat());
         let told = "clock 1 amd64 none > - - none **REMOVE**\ngone 4 all none > - - none **REMOVE**\n\
             lib 1 amd64 same < 1:2 amd64 same /var/cache/apt/archives/lib_1%3a2_amd64.deb\nlib - - none < 1:2 i386 same /srv/lib.deb\n\

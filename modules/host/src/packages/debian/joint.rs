@@ -58,7 +58,10 @@ pub(super) type Share = BTreeSet<usize>;
 /// Returns true for a bare package name, without a version, architecture or pattern (Debian Policy
 /// 5.6.1).
 pub(super) fn is_plain(name: &str) -> bool {
-    name.len() > 1 && name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '+' | '-' | '.'))
+    name.len() > 1
+        && name
+            .chars()
+            .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '+' | '-' | '.'))
 }
 
 /// Returns the "not upgraded" count from apt's output.
@@ -73,19 +76,43 @@ impl Joint {
     fn parse(said: &str, asked: &[&str], installed: &Installed) -> Joint {
         let mut lines: HashMap<&str, Vec<String>> = HashMap::new();
         for line in said.lines() {
-            if let ["Inst" | "Conf" | "Remv" | "Purg", name, ..] = line.split_whitespace().collect::<Vec<_>>()[..] {
+            if let ["Inst" | "Conf" | "Remv" | "Purg", name, ..] =
+                line.split_whitespace().collect::<Vec<_>>()[..]
+            {
                 lines.entry(name).or_default().push(line.into());
             }
         }
         let touch = |step: Step| {
-            let is_downgrade = step.before.as_ref().zip(step.after.as_ref()).is_some_and(|(before, after)| compare(before, after).is_gt());
-            let [before, after] = [&step.before, &step.after].map(|version| Some(Control::bare(&step.name, version.as_ref()?)));
-            Some(Touched { lines: lines.get(step.name.as_str())?.clone(), name: step.name, before, after }).filter(|_| !is_downgrade)
+            let is_downgrade = step
+                .before
+                .as_ref()
+                .zip(step.after.as_ref())
+                .is_some_and(|(before, after)| compare(before, after).is_gt());
+            let [before, after] = [&step.before, &step.after]
+                .map(|version| Some(Control::bare(&step.name, version.as_ref()?)));
+            Some(Touched {
+                lines: lines.get(step.name.as_str())?.clone(),
+                name: step.name,
+                before,
+                after,
+            })
+            .filter(|_| !is_downgrade)
         };
         let is_native = lines.keys().all(|name| !name.contains(':'));
-        let touched = parse_simulation(said).into_iter().map(touch).collect::<Option<_>>().filter(|_| is_native).unwrap_or_default();
+        let touched = parse_simulation(said)
+            .into_iter()
+            .map(touch)
+            .collect::<Option<_>>()
+            .filter(|_| is_native)
+            .unwrap_or_default();
         let asked = asked.iter().map(ToString::to_string).collect();
-        Joint { asked, installed: installed.with_unfinished(), provided: installed.provided.clone(), touched, ..Joint::default() }
+        Joint {
+            asked,
+            installed: installed.with_unfinished(),
+            provided: installed.provided.clone(),
+            touched,
+            ..Joint::default()
+        }
     }
 
     /// Returns the versions that are installed or removed.
@@ -96,14 +123,25 @@ impl Joint {
     /// Fills in the relationships of these versions from their control paragraphs.
     fn learn<'a>(&mut self, paragraphs: impl Iterator<Item = &'a str>) {
         let controls = paragraphs.map(Control::parse);
-        let mut controls: HashMap<_, _> = controls.map(|control| ((control.name.clone(), control.version.clone()), control)).collect();
-        for known in self.touched.iter_mut().flat_map(|touched| touched.before.iter_mut().chain(&mut touched.after)) {
+        let mut controls: HashMap<_, _> = controls
+            .map(|control| ((control.name.clone(), control.version.clone()), control))
+            .collect();
+        for known in self
+            .touched
+            .iter_mut()
+            .flat_map(|touched| touched.before.iter_mut().chain(&mut touched.after))
+        {
             if let Some(control) = controls.remove(&(known.name.clone(), known.version.clone())) {
                 *known = control;
             }
         }
         for (at, touched) in self.touched.iter().enumerate() {
-            let provided = touched.before.iter().chain(&touched.after).flat_map(|control| &control.provides).map(|own| &own.name);
+            let provided = touched
+                .before
+                .iter()
+                .chain(&touched.after)
+                .flat_map(|control| &control.provides)
+                .map(|own| &own.name);
             for name in provided.chain([&touched.name]).collect::<HashSet<_>>() {
                 self.by_name.entry(name.clone()).or_default().push(at);
             }
@@ -113,14 +151,29 @@ impl Joint {
     /// Disables sharing if one of apt's steps has no known reason, because no task would report
     /// that step.
     fn require_reasons(&mut self) {
-        let asked = self.asked.iter().flat_map(|name| self.called(name)).filter(|at| self.touched[*at].before.is_none());
-        let needs = self.touched.iter().flat_map(|touched| self.needs_of(touched)).filter(|need| !self.is_met(need, &|_| false));
+        let asked = self
+            .asked
+            .iter()
+            .flat_map(|name| self.called(name))
+            .filter(|at| self.touched[*at].before.is_none());
+        let needs = self
+            .touched
+            .iter()
+            .flat_map(|touched| self.needs_of(touched))
+            .filter(|need| !self.is_met(need, &|_| false));
         let wanted: Share = asked.chain(needs.flat_map(|need| self.able(&need.any))).collect();
         let gives_way = |other: &Touched| {
             let is_done = |name: &str| name != other.name && self.place(name).is_some();
-            self.touched.iter().any(|cause| cause.name != other.name && self.displaces(cause, other, &is_done))
+            self.touched
+                .iter()
+                .any(|cause| cause.name != other.name && self.displaces(cause, other, &is_done))
         };
-        if !self.touched.iter().enumerate().all(|(at, touched)| wanted.contains(&at) || gives_way(touched)) {
+        if !self
+            .touched
+            .iter()
+            .enumerate()
+            .all(|(at, touched)| wanted.contains(&at) || gives_way(touched))
+        {
             (self.touched, self.by_name) = Default::default();
         }
     }
@@ -128,11 +181,18 @@ impl Joint {
     /// Returns true if the transaction is still valid for a host with the packages `there`: all
     /// changes since then are part of it.
     pub(super) fn fits(&self, there: &HashMap<String, String>) -> bool {
-        let after = |name: &str| self.place(name.split(':').next().unwrap_or_default()).map(|at| &self.touched[at].after);
-        let has_come =
-            |name: &str, version: &String| after(name).is_some_and(|after| after.as_ref().is_some_and(|a| a.version == *version));
-        self.installed.keys().all(|name| there.contains_key(name) || after(name).is_some_and(Option::is_none))
-            && there.iter().all(|(name, version)| self.installed.get(name) == Some(version) || has_come(name, version))
+        let after = |name: &str| {
+            self.place(name.split(':').next().unwrap_or_default()).map(|at| &self.touched[at].after)
+        };
+        let has_come = |name: &str, version: &String| {
+            after(name).is_some_and(|after| after.as_ref().is_some_and(|a| a.version == *version))
+        };
+        self.installed
+            .keys()
+            .all(|name| there.contains_key(name) || after(name).is_some_and(Option::is_none))
+            && there.iter().all(|(name, version)| {
+                self.installed.get(name) == Some(version) || has_come(name, version)
+            })
     }
 
     /// Returns the version that a package had before the transaction.
@@ -162,36 +222,64 @@ impl Joint {
 
     /// Returns the indexes of the incoming packages that satisfy one of these relations.
     fn able(&self, any: &[Relation]) -> Share {
-        let meets = |at: usize, relation: &Relation| self.touched[at].after.as_ref().is_some_and(|after| after.meets(relation));
-        any.iter().flat_map(|relation| self.called(&relation.name).filter(move |at| meets(*at, relation))).collect()
+        let meets = |at: usize, relation: &Relation| {
+            self.touched[at].after.as_ref().is_some_and(|after| after.meets(relation))
+        };
+        any.iter()
+            .flat_map(|relation| self.called(&relation.name).filter(move |at| meets(*at, relation)))
+            .collect()
     }
 
     /// Returns the dependencies that apt tries to satisfy for an incoming version.
     fn needs_of<'a>(&'a self, touched: &'a Touched) -> impl Iterator<Item = &'a Need> {
-        touched.after.iter().flat_map(|after| &after.needs).filter(|need| self.is_pursued(need, touched))
+        touched
+            .after
+            .iter()
+            .flat_map(|after| &after.needs)
+            .filter(|need| self.is_pursued(need, touched))
     }
 
     /// Returns true if a dependency is satisfied once the transaction has processed the packages
     /// for which `is_done` is true.
     fn is_met(&self, need: &Need, is_done: &dyn Fn(&str) -> bool) -> bool {
         need.any.iter().any(|relation| {
-            let meets = |control: &Option<Control>| control.as_ref().is_some_and(|control| control.meets(relation));
+            let meets = |control: &Option<Control>| {
+                control.as_ref().is_some_and(|control| control.meets(relation))
+            };
             let called = || self.called(&relation.name).map(|at| &self.touched[at]);
-            if called().any(|touched| meets(if is_done(&touched.name) { &touched.after } else { &touched.before })) {
+            if called().any(|touched| {
+                meets(if is_done(&touched.name) { &touched.after } else { &touched.before })
+            }) {
                 return true;
             }
             let name = relation.name.as_str();
-            let stays = || is_done(name) || self.installed.get(name).is_some_and(|version| relation.accepts(version));
-            let was_provider = |touched: &Touched| touched.before.iter().flat_map(|before| &before.provides).any(|own| own.name == name);
+            let stays = || {
+                is_done(name)
+                    || self.installed.get(name).is_some_and(|version| relation.accepts(version))
+            };
+            let was_provider = |touched: &Touched| {
+                touched
+                    .before
+                    .iter()
+                    .flat_map(|before| &before.provides)
+                    .any(|own| own.name == name)
+            };
             let is_provided = self.provided.contains(name) && !called().any(was_provider);
-            if self.place(name).is_some() { is_provided && relation.bound.is_none() } else { is_provided || stays() }
+            if self.place(name).is_some() {
+                is_provided && relation.bound.is_none()
+            } else {
+                is_provided || stays()
+            }
         })
     }
 
     /// Returns true if apt tries to satisfy this dependency of an incoming version. An upgrade
     /// leaves a previously unsatisfied recommendation unsatisfied.
     fn is_pursued(&self, need: &Need, touched: &Touched) -> bool {
-        let is_same = |old: &&Need| old.recommended && old.any.iter().any(|old| need.any.iter().any(|new| new.name == old.name));
+        let is_same = |old: &&Need| {
+            old.recommended
+                && old.any.iter().any(|old| need.any.iter().any(|new| new.name == old.name))
+        };
         let mut earlier = touched.before.iter().flat_map(|before| &before.needs).filter(is_same);
         !need.recommended || (self.recommends && earlier.all(|old| self.is_met(old, &|_| false)))
     }
@@ -200,8 +288,12 @@ impl Joint {
     /// unavailable recommendation. Returns `None` if apt might have chosen another package for one
     /// task alone.
     fn chosen_for(&self, need: &Need) -> Option<Option<usize>> {
-        let able = |relation: &Relation| self.able(std::slice::from_ref(relation)).into_iter().collect::<Vec<_>>();
-        let Some((rank, found)) = need.any.iter().map(able).enumerate().find(|(_, found)| !found.is_empty()) else {
+        let able = |relation: &Relation| {
+            self.able(std::slice::from_ref(relation)).into_iter().collect::<Vec<_>>()
+        };
+        let Some((rank, found)) =
+            need.any.iter().map(able).enumerate().find(|(_, found)| !found.is_empty())
+        else {
             return need.recommended.then_some(None);
         };
         let direct = self.place(&need.any[rank].name).filter(|at| found.contains(at));
@@ -216,10 +308,30 @@ impl Joint {
     fn displaces(&self, cause: &Touched, other: &Touched, is_done: &dyn Fn(&str) -> bool) -> bool {
         let Some(installed) = &other.before else { return false };
         let clashes = cause.after.as_ref().is_some_and(|after| after.clashes_with(installed));
-        let was_met = |need: &&Need| cause.before.as_ref().is_some_and(|before| need.any.iter().any(|relation| before.meets(relation)));
-        let loses = installed.needs.iter().filter(|need| !need.recommended).filter(was_met).any(|need| !self.is_met(need, is_done));
-        let is_sibling = cause.after.as_ref().zip(other.after.as_ref()).is_some_and(|(one, two)| one.source == two.source);
-        clashes || loses || (is_sibling && self.installed.get("apt").is_some_and(|apt| compare(apt, UPGRADES_BY_SOURCE_SINCE).is_ge()))
+        let was_met = |need: &&Need| {
+            cause
+                .before
+                .as_ref()
+                .is_some_and(|before| need.any.iter().any(|relation| before.meets(relation)))
+        };
+        let loses = installed
+            .needs
+            .iter()
+            .filter(|need| !need.recommended)
+            .filter(was_met)
+            .any(|need| !self.is_met(need, is_done));
+        let is_sibling = cause
+            .after
+            .as_ref()
+            .zip(other.after.as_ref())
+            .is_some_and(|(one, two)| one.source == two.source);
+        clashes
+            || loses
+            || (is_sibling
+                && self
+                    .installed
+                    .get("apt")
+                    .is_some_and(|apt| compare(apt, UPGRADES_BY_SOURCE_SINCE).is_ge()))
     }
 
     /// Returns the share of a task that requests the new packages `own`: those packages, and
@@ -228,11 +340,14 @@ impl Joint {
     /// would do for the task alone.
     pub(super) fn share_of(&self, own: &[&str], is_done: impl Fn(&str) -> bool) -> Option<Share> {
         let is_new = |at: &usize| self.touched[*at].before.is_none();
-        let mut share: Share = own.iter().map(|name| self.place(name).filter(is_new)).collect::<Option<_>>()?;
-        let mut names: HashSet<&str> = share.iter().map(|at| self.touched[*at].name.as_str()).collect();
+        let mut share: Share =
+            own.iter().map(|name| self.place(name).filter(is_new)).collect::<Option<_>>()?;
+        let mut names: HashSet<&str> =
+            share.iter().map(|at| self.touched[*at].name.as_str()).collect();
         // Look for displaced packages only after adding all dependencies, because a dependency may
         // replace what they need.
-        let (mut needy, mut causes): (Vec<usize>, Vec<usize>) = (share.iter().copied().collect(), Vec::new());
+        let (mut needy, mut causes): (Vec<usize>, Vec<usize>) =
+            (share.iter().copied().collect(), Vec::new());
         loop {
             while let Some(at) = needy.pop() {
                 for need in self.needs_of(&self.touched[at]) {
@@ -247,7 +362,9 @@ impl Joint {
                 causes.push(at);
             }
             let Some(cause) = causes.pop() else { break };
-            for (at, other) in self.touched.iter().enumerate().filter(|(_, other)| other.before.is_some()) {
+            for (at, other) in
+                self.touched.iter().enumerate().filter(|(_, other)| other.before.is_some())
+            {
                 let is_done = |name: &str| names.contains(name) || is_done(name);
                 if !is_done(&other.name) && self.displaces(&self.touched[cause], other, &is_done) {
                     share.insert(at);
@@ -263,9 +380,15 @@ impl Joint {
     /// packages, and `not_upgraded` is apt's count for the whole transaction.
     pub(super) fn printed(&self, share: &Share, own: &[&str], not_upgraded: usize) -> String {
         let touched = || share.iter().map(|at| &self.touched[*at]);
-        let named = |is: &dyn Fn(&Touched) -> bool| touched().filter(|one| is(one)).map(|one| one.name.as_str()).collect::<BTreeSet<_>>();
+        let named = |is: &dyn Fn(&Touched) -> bool| {
+            touched().filter(|one| is(one)).map(|one| one.name.as_str()).collect::<BTreeSet<_>>()
+        };
         let is_upgraded = |one: &Touched| one.before.is_some() && one.after.is_some();
-        let (new, upgraded, removed) = (named(&|one| one.before.is_none()), named(&is_upgraded), named(&|one| one.after.is_none()));
+        let (new, upgraded, removed) = (
+            named(&|one| one.before.is_none()),
+            named(&is_upgraded),
+            named(&|one| one.after.is_none()),
+        );
         let additional = named(&|one| one.after.is_some() && !own.contains(&one.name.as_str()));
         let mut said = String::new();
         for (title, names) in [
@@ -275,13 +398,22 @@ impl Joint {
             ("packages will be upgraded", &upgraded),
         ] {
             if !names.is_empty() {
-                said += &format!("The following {title}:\n  {}\n", names.iter().copied().collect::<Vec<_>>().join(" "));
+                said += &format!(
+                    "The following {title}:\n  {}\n",
+                    names.iter().copied().collect::<Vec<_>>().join(" ")
+                );
             }
         }
-        let left = not_upgraded + self.touched.iter().filter(|one| is_upgraded(one)).count() - upgraded.len();
-        said +=
-            &format!("{} upgraded, {} newly installed, {} to remove and {left} not upgraded.\n", upgraded.len(), new.len(), removed.len());
-        let (last, first): (Vec<&String>, Vec<&String>) = touched().flat_map(|one| &one.lines).partition(|line| line.starts_with("Conf"));
+        let left = not_upgraded + self.touched.iter().filter(|one| is_upgraded(one)).count()
+            - upgraded.len();
+        said += &format!(
+            "{} upgraded, {} newly installed, {} to remove and {left} not upgraded.\n",
+            upgraded.len(),
+            new.len(),
+            removed.len()
+        );
+        let (last, first): (Vec<&String>, Vec<&String>) =
+            touched().flat_map(|one| &one.lines).partition(|line| line.starts_with("Conf"));
         first.into_iter().chain(last).fold(said, |said, line| said + line + "\n")
     }
 }
@@ -289,14 +421,23 @@ impl Joint {
 impl Packages<'_> {
     /// Parses the steps that `command` would take for the packages `asked` from its output `said`,
     /// and looks up the relationships between those packages.
-    pub(super) fn joint(&mut self, said: &str, asked: &[&str], command: &[String]) -> Result<Joint, ModuleError> {
+    pub(super) fn joint(
+        &mut self,
+        said: &str,
+        asked: &[&str],
+        command: &[String],
+    ) -> Result<Joint, ModuleError> {
         let mut joint = Joint::parse(said, asked, &*self.expected()?);
         if joint.touched.is_empty() {
             return Ok(joint);
         }
-        let versions: Vec<String> = joint.versions().map(|control| format!("{}={}", control.name, control.version)).collect();
+        let versions: Vec<String> = joint
+            .versions()
+            .map(|control| format!("{}={}", control.name, control.version))
+            .collect();
         joint.learn(self.paragraphs(&versions)?.iter().flatten().map(|paragraph| &**paragraph));
-        let are_recommended = joint.versions().flat_map(|control| &control.needs).any(|need| need.recommended);
+        let are_recommended =
+            joint.versions().flat_map(|control| &control.needs).any(|need| need.recommended);
         joint.recommends = are_recommended && self.installs_recommends(command)?;
         joint.require_reasons();
         Ok(joint)
@@ -311,9 +452,14 @@ impl Packages<'_> {
         if words.iter().any(|word| word == "APT::Install-Recommends=yes") {
             return Ok(true);
         }
-        let command = Command::new(["apt-config", "shell", "RECOMMENDS", "APT::Install-Recommends/b"]);
+        let command =
+            Command::new(["apt-config", "shell", "RECOMMENDS", "APT::Install-Recommends/b"]);
         // The option is on by default, and nothing is printed if it is not configured.
-        Ok(!self.host.query(&Command { environment: plain(), ..command })?.text().contains("'false'"))
+        Ok(!self
+            .host
+            .query(&Command { environment: plain(), ..command })?
+            .text()
+            .contains("'false'"))
     }
 }
 

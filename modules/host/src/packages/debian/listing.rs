@@ -38,7 +38,8 @@ impl Listing {
         let there = installed.with_unfinished();
         for line in said.lines() {
             let Some(entry) = line.strip_prefix("   ") else {
-                listing.words += &format!("{}{line}\n", if std::mem::take(&mut is_in_list) { "\n" } else { "" });
+                listing.words +=
+                    &format!("{}{line}\n", if std::mem::take(&mut is_in_list) { "\n" } else { "" });
                 if line.ends_with(SUMMARY_SUFFIX) {
                     return listing.is_counted_by(line).then_some(listing);
                 }
@@ -46,12 +47,16 @@ impl Listing {
                 continue;
             };
             let (marked, versions) = entry.split_once(" (").unwrap_or((entry, ""));
-            listing.words += &format!("{}{marked}", if std::mem::replace(&mut is_in_list, true) { " " } else { "  " });
+            listing.words += &format!(
+                "{}{marked}",
+                if std::mem::replace(&mut is_in_list, true) { " " } else { "  " }
+            );
             let name = marked.trim_end_matches('*');
             let verb = match heading {
                 "The following packages will be REMOVED:" if marked.ends_with('*') => "Purg",
                 "The following packages will be REMOVED:" => "Remv",
-                "The following NEW packages will be installed:" | "The following packages will be upgraded:" => "Inst",
+                "The following NEW packages will be installed:"
+                | "The following packages will be upgraded:" => "Inst",
                 _ => continue,
             };
             let versions = versions.trim_end_matches(')');
@@ -60,7 +65,9 @@ impl Listing {
                 Some((before, after)) => (Some(before.to_owned()), Some(after.to_owned())),
                 None => (None, Some(versions.to_owned())),
             };
-            listing.steps.push((verb, Step { name: name.to_owned(), before, after, ..Step::default() }));
+            listing
+                .steps
+                .push((verb, Step { name: name.to_owned(), before, after, ..Step::default() }));
         }
         None
     }
@@ -70,24 +77,32 @@ impl Listing {
     fn is_counted_by(&self, line: &str) -> bool {
         let count = |is: fn(&Step) -> bool| self.steps.iter().filter(|(_, step)| is(step)).count();
         let upgraded = count(|step| step.before.is_some() && step.after.is_some());
-        let (new, removed) = (count(|step| step.before.is_none() && step.after.is_some()), count(|step| step.after.is_none()));
-        line.starts_with(&format!("{upgraded} upgraded, {new} newly installed, {removed} to remove and "))
+        let (new, removed) = (
+            count(|step| step.before.is_none() && step.after.is_some()),
+            count(|step| step.after.is_none()),
+        );
+        line.starts_with(&format!(
+            "{upgraded} upgraded, {new} newly installed, {removed} to remove and "
+        ))
     }
 
     /// Returns what a simulation would print, except for the order of steps: the packages that
     /// `command` names come last, after their dependencies. `places` maps `name version` to the
     /// server for packages from unnamed repositories.
     fn into_simulation(mut self, command: &[String], places: &HashMap<String, String>) -> String {
-        let is_named = |step: &Step| command.iter().any(|word| word.split('=').next() == Some(&step.name));
+        let is_named =
+            |step: &Step| command.iter().any(|word| word.split('=').next() == Some(&step.name));
         self.steps.sort_by_cached_key(|(_, step)| (step.after.is_some(), is_named(step)));
         let mut configured = String::new();
         for (verb, Step { name, before, after, .. }) in &self.steps {
             let before = before.as_ref().map(|version| format!(" [{version}]")).unwrap_or_default();
-            let after = after.as_ref().map(|version| match places.get(&format!("{name} {version}")) {
-                Some(place) => format!(" ({version} {place})"),
-                None => format!(" ({version})"),
-            });
-            self.words += &format!("{verb} {name}{before}{}\n", after.as_deref().unwrap_or_default());
+            let after =
+                after.as_ref().map(|version| match places.get(&format!("{name} {version}")) {
+                    Some(place) => format!(" ({version} {place})"),
+                    None => format!(" ({version})"),
+                });
+            self.words +=
+                &format!("{verb} {name}{before}{}\n", after.as_deref().unwrap_or_default());
             configured.extend(after.map(|after| format!("Conf {name}{after}\n")));
         }
         self.words + &configured
@@ -98,10 +113,15 @@ impl Listing {
 /// label nor an archive. Maps apt's description of each list to its server.
 fn nameless(policy: &str) -> HashMap<String, String> {
     let mut found = HashMap::new();
-    let mut lines = policy.lines().skip(1).take_while(|line| line.starts_with(' ')).map(str::trim).peekable();
+    let mut lines =
+        policy.lines().skip(1).take_while(|line| line.starts_with(' ')).map(str::trim).peekable();
     while let Some((_priority, list)) = lines.next().and_then(|line| line.split_once(' ')) {
-        let mut detail = |word: &str| lines.next_if(|line| line.starts_with(word)).map(|line| line[word.len()..].trim());
-        let has_name = detail("release").is_some_and(|fields| fields.split(',').any(|field| matches!(field.get(..2), Some("l=" | "a="))));
+        let mut detail = |word: &str| {
+            lines.next_if(|line| line.starts_with(word)).map(|line| line[word.len()..].trim())
+        };
+        let has_name = detail("release").is_some_and(|fields| {
+            fields.split(',').any(|field| matches!(field.get(..2), Some("l=" | "a=")))
+        });
         let server = detail("origin").filter(|server| !server.is_empty()).unwrap_or("localhost");
         if !has_name {
             found.insert(list.to_owned(), server.to_owned());
@@ -113,7 +133,10 @@ fn nameless(policy: &str) -> HashMap<String, String> {
 impl Packages<'_> {
     /// Returns what the command `simulation`, which includes `--simulate`, would print after the
     /// earlier tasks of a plan.
-    pub(in crate::packages) fn foresee_apt(&mut self, simulation: &Command) -> Result<Output, ModuleError> {
+    pub(in crate::packages) fn foresee_apt(
+        &mut self,
+        simulation: &Command,
+    ) -> Result<Output, ModuleError> {
         if let Some(status) = self.planned_status()? {
             let mut later = simulation.clone();
             later.argv.splice(1..1, status.options.iter().cloned());
@@ -131,47 +154,80 @@ impl Packages<'_> {
 
     /// Returns what `simulation` would print on a host with the packages `installed`, usually
     /// without running a real simulation.
-    fn list_steps(&mut self, simulation: &Command, installed: &Installed) -> Result<Output, ModuleError> {
+    fn list_steps(
+        &mut self,
+        simulation: &Command,
+        installed: &Installed,
+    ) -> Result<Output, ModuleError> {
         // Only a real simulation shows that a package comes from a file.
-        if simulation.argv.iter().skip_while(|word| *word != "--").any(|word| word.starts_with('/')) {
+        if simulation.argv.iter().skip_while(|word| *word != "--").any(|word| word.starts_with('/'))
+        {
             return self.host.query(simulation);
         }
-        let argv = simulation
-            .argv
-            .iter()
-            .flat_map(|word| if word == "--simulate" { LISTING_ARGS.map(String::from).to_vec() } else { vec![word.clone()] });
+        let argv = simulation.argv.iter().flat_map(|word| {
+            if word == "--simulate" {
+                LISTING_ARGS.map(String::from).to_vec()
+            } else {
+                vec![word.clone()]
+            }
+        });
         let listed = self.host.query(&Command { argv: argv.collect(), ..simulation.clone() })?;
         let said = listed.text();
         if !listed.success() && !said.lines().any(|line| line.ends_with(SUMMARY_SUFFIX)) {
             // The command failed before the point at which a simulation would differ.
             return Ok(listed);
         }
-        let Some(listing) = Listing::parse(&said, installed).filter(|_| listed.success()) else { return self.host.query(simulation) };
-        let places = if self.host.is_live() { HashMap::new() } else { self.unnamed_repository_servers(&listing)? };
-        Ok(Output { stdout: listing.into_simulation(&simulation.argv, &places).into_bytes(), ..listed })
+        let Some(listing) = Listing::parse(&said, installed).filter(|_| listed.success()) else {
+            return self.host.query(simulation);
+        };
+        let places = if self.host.is_live() {
+            HashMap::new()
+        } else {
+            self.unnamed_repository_servers(&listing)?
+        };
+        Ok(Output {
+            stdout: listing.into_simulation(&simulation.argv, &places).into_bytes(),
+            ..listed
+        })
     }
 
     /// Returns the server of each listed package from an unnamed repository, by `name version`.
-    fn unnamed_repository_servers(&mut self, listing: &Listing) -> Result<HashMap<String, String>, ModuleError> {
-        let names: Vec<&str> = listing.steps.iter().filter(|(verb, _)| *verb == "Inst").map(|(_, step)| step.name.as_str()).collect();
+    fn unnamed_repository_servers(
+        &mut self,
+        listing: &Listing,
+    ) -> Result<HashMap<String, String>, ModuleError> {
+        let names: Vec<&str> = listing
+            .steps
+            .iter()
+            .filter(|(verb, _)| *verb == "Inst")
+            .map(|(_, step)| step.name.as_str())
+            .collect();
         if names.is_empty() {
             return Ok(HashMap::new());
         }
         let lists = self.lists_of_apt()?;
         let apt_cache = |words: &[&str]| {
-            let argv = ["apt-cache"].into_iter().chain(lists.iter().map(String::as_str)).chain(words.iter().copied());
+            let argv = ["apt-cache"]
+                .into_iter()
+                .chain(lists.iter().map(String::as_str))
+                .chain(words.iter().copied());
             Command { environment: plain(), ..Command::new(argv) }
         };
         let nameless = nameless(&self.host.query_once(&apt_cache(&["policy"]))?.text());
         if nameless.is_empty() {
             return Ok(HashMap::new());
         }
-        let offers = self.host.query(&apt_cache(&[&["madison", "--"], &names[..]].concat()))?.text();
+        let offers =
+            self.host.query(&apt_cache(&[&["madison", "--"], &names[..]].concat()))?.text();
         let mut places = HashMap::new();
         for offer in offers.lines() {
-            if let [name, version, list] = offer.splitn(3, " | ").map(str::trim).collect::<Vec<_>>()[..] {
+            if let [name, version, list] =
+                offer.splitn(3, " | ").map(str::trim).collect::<Vec<_>>()[..]
+            {
                 // If several lists have a version, the first one wins.
-                places.entry(format!("{name} {version}")).or_insert_with(|| nameless.get(list).cloned());
+                places
+                    .entry(format!("{name} {version}"))
+                    .or_insert_with(|| nameless.get(list).cloned());
             }
         }
         Ok(places.into_iter().filter_map(|(package, server)| Some((package, server?))).collect())
@@ -196,7 +252,9 @@ mod tests {
     fn lists_tell_what_a_simulation_would() {
         let places = [("a-shop 2.0".into(), "localhost".into())].into();
         assert_eq!(
-            Listing::parse(LISTED, &installed()).expect("plain").into_simulation(&["--".into(), "a-shop=2.0".into()], &places),
+            Listing::parse(LISTED, &installed())
+                .expect("plain")
+                .into_simulation(&["--".into(), "a-shop=2.0".into()], &places),
             "Building dependency tree...\nSuggested packages:\n  doc | manual\nThe following packages will be REMOVED:\n  clock gone*\n\
              The following NEW packages will be installed:\n  a-shop libx:i386\nThe following packages will be upgraded:\n  lib\n\
              1 upgraded, 2 newly installed, 2 to remove and 3 not upgraded.\nRemv clock [1]\nPurg gone\nInst libx:i386 (1:1.0)\n\
@@ -206,9 +264,12 @@ mod tests {
 
     #[test]
     fn lists_that_do_not_add_up_are_of_no_use() {
-        for (what, other) in
-            [("1 upgraded", "2 upgraded"), ("installed, 2", "installed, 1 downgraded, 2"), ("NEW", "NEUE"), (SUMMARY_SUFFIX, ".")]
-        {
+        for (what, other) in [
+            ("1 upgraded", "2 upgraded"),
+            ("installed, 2", "installed, 1 downgraded, 2"),
+            ("NEW", "NEUE"),
+            (SUMMARY_SUFFIX, "."),
+        ] {
             assert_eq!(Listing::parse(&LISTED.replace(what, other), &installed()), None, "{other}");
         }
     }
@@ -219,7 +280,10 @@ mod tests {
             \x20500 http://deb.debian.org/debian bookworm/main amd64 Packages\n     release v=12,o=Debian,a=stable,l=Debian,c=main\n\
             \x20    origin deb.debian.org\n 500 http://own.example.org ./ Packages\n     origin own.example.org\n\
             Pinned packages:\n     shop -> 1 with priority 900\n";
-        let own = [("file:/srv/own ./ Packages", "localhost"), ("http://own.example.org ./ Packages", "own.example.org")];
+        let own = [
+            ("file:/srv/own ./ Packages", "localhost"),
+            ("http://own.example.org ./ Packages", "own.example.org"),
+        ];
         assert_eq!(nameless(policy), own.map(|(list, server)| (list.into(), server.into())).into());
     }
 }

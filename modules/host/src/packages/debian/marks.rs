@@ -21,37 +21,69 @@ const MANUAL: &str = "manually";
 
 /// Returns the packages that apt's `extended_states` marks as automatically installed.
 fn automatic(states: &str, installed: &Installed) -> HashSet<String> {
-    let is_automatic = |paragraph: &&str| paragraph.lines().any(|line| line.trim_end() == "Auto-Installed: 1");
-    states.split("\n\n").filter(is_automatic).map(|paragraph| name_in(paragraph, installed)).collect()
+    let is_automatic =
+        |paragraph: &&str| paragraph.lines().any(|line| line.trim_end() == "Auto-Installed: 1");
+    states
+        .split("\n\n")
+        .filter(is_automatic)
+        .map(|paragraph| name_in(paragraph, installed))
+        .collect()
 }
 
 impl Packages<'_> {
     /// Records that an automatically installed package is now marked as manually installed.
     pub(in crate::packages) fn record_mark(&mut self, name: &str) {
-        self.host.record(Change::new(Action::Update, KIND, name).field("installed", AUTOMATIC, MANUAL));
+        self.host.record(Change::new(Action::Update, KIND, name).field(
+            "installed",
+            AUTOMATIC,
+            MANUAL,
+        ));
     }
 
     /// In a plan, records the marks of the packages that `steps` installs or removes. Dependencies
     /// of `todo` are marked as automatic.
-    pub(in crate::packages) fn expect_marks(&mut self, steps: &[Step], todo: &[Spec]) -> Result<(), ModuleError> {
+    pub(in crate::packages) fn expect_marks(
+        &mut self,
+        steps: &[Step],
+        todo: &[Spec],
+    ) -> Result<(), ModuleError> {
         if self.host.is_live() {
             return Ok(());
         }
         let named: Vec<&str> = todo.iter().map(|spec| spec.name_among(steps)).collect();
         // For a virtual package name, apt marks the provider as manually installed.
-        let provided: Vec<&&str> = named.iter().filter(|name| !steps.iter().any(|step| step.name == **name)).collect();
+        let provided: Vec<&&str> =
+            named.iter().filter(|name| !steps.iter().any(|step| step.name == **name)).collect();
         let planned = if provided.is_empty() { Planned::new() } else { self.planned_packages()? };
-        let provides = |paragraph: &str| Control::parse(paragraph).provides.iter().any(|own| provided.contains(&&own.name.as_str()));
+        let provides = |paragraph: &str| {
+            Control::parse(paragraph)
+                .provides
+                .iter()
+                .any(|own| provided.contains(&&own.name.as_str()))
+        };
         for step in steps.iter().filter(|step| step.before.is_none() || step.after.is_none()) {
-            let is_named = named.contains(&step.name.as_str()) || planned.get(&step.name).and_then(Option::as_deref).is_some_and(provides);
+            let is_named = named.contains(&step.name.as_str())
+                || planned.get(&step.name).and_then(Option::as_deref).is_some_and(provides);
             let mark = if is_named || step.after.is_none() { MANUAL } else { AUTOMATIC };
             self.host.overlay().set_state(MARK, &step.name, mark.into());
         }
         // If a metapackage has to be removed, apt keeps its dependencies.
-        let give_way = steps.iter().filter(|step| step.after.is_none() && !named.contains(&step.name.as_str()));
-        let versions: Vec<String> = give_way.filter_map(|step| Some(format!("{}={}", step.name, step.before.as_ref()?))).collect();
-        let gone = self.paragraphs(&versions)?.into_iter().flatten().map(|paragraph| Control::parse(&paragraph));
-        for relation in gone.filter(|control| control.is_metapackage).flat_map(|control| control.needs).flat_map(|need| need.any) {
+        let give_way = steps
+            .iter()
+            .filter(|step| step.after.is_none() && !named.contains(&step.name.as_str()));
+        let versions: Vec<String> = give_way
+            .filter_map(|step| Some(format!("{}={}", step.name, step.before.as_ref()?)))
+            .collect();
+        let gone = self
+            .paragraphs(&versions)?
+            .into_iter()
+            .flatten()
+            .map(|paragraph| Control::parse(&paragraph));
+        for relation in gone
+            .filter(|control| control.is_metapackage)
+            .flat_map(|control| control.needs)
+            .flat_map(|need| need.any)
+        {
             self.host.overlay().set_state(MARK, &relation.name, MANUAL.into());
         }
         Ok(())
@@ -61,21 +93,28 @@ impl Packages<'_> {
     /// nothing. Unless the status passed to apt `is_complete`, no new package is marked as
     /// automatic, because `autoremove` would remove the dependencies of a package that the status
     /// omits.
-    pub(super) fn planned_marks(&mut self, installed: &Installed, is_complete: bool) -> Option<String> {
+    pub(super) fn planned_marks(
+        &mut self,
+        installed: &Installed,
+        is_complete: bool,
+    ) -> Option<String> {
         let marks: BTreeMap<String, Value> = self.planned_states(MARK).into_iter().collect();
         if marks.is_empty() {
             return None;
         }
         let states = std::fs::read_to_string(EXTENDED_STATES).unwrap_or_default();
-        let stay =
-            states.split("\n\n").filter(|paragraph| !paragraph.trim().is_empty() && !marks.contains_key(&name_in(paragraph, installed)));
+        let stay = states.split("\n\n").filter(|paragraph| {
+            !paragraph.trim().is_empty() && !marks.contains_key(&name_in(paragraph, installed))
+        });
         let new = marks.iter().filter(|(_, mark)| is_complete && mark.as_str() == Some(AUTOMATIC));
-        let new = new.map(|(name, _)| format!("Package: {}\nAuto-Installed: 1\n\n", name.replace(':', "\nArchitecture: ")));
+        let new = new.map(|(name, _)| {
+            format!("Package: {}\nAuto-Installed: 1\n\n", name.replace(':', "\nArchitecture: "))
+        });
         Some(stay.map(|paragraph| format!("{}\n\n", paragraph.trim())).chain(new).collect())
     }
 
-    /// Marks those of `specs` that are installed automatically as manually installed, as `apt-get install` does, so that autoremove keeps
-    /// them.
+    /// Marks those of `specs` that are installed automatically as manually installed, as
+    /// `apt-get install` does, so that autoremove keeps them.
     pub(in crate::packages) fn keep_asked(&mut self, specs: &[Spec]) -> Result<(), ModuleError> {
         let states = std::fs::read_to_string(EXTENDED_STATES).unwrap_or_default();
         let installed = self.dpkg()?;
@@ -84,7 +123,8 @@ impl Packages<'_> {
             Some(mark) => mark.as_str() == Some(AUTOMATIC),
             None => spec.installed(&installed).is_some() && automatic.contains(&spec.name),
         };
-        let names: Vec<String> = specs.iter().filter(is_automatic).map(|spec| spec.name.clone()).collect();
+        let names: Vec<String> =
+            specs.iter().filter(is_automatic).map(|spec| spec.name.clone()).collect();
         for name in &names {
             self.record_mark(name);
             if !self.host.is_live() {
@@ -95,7 +135,11 @@ impl Packages<'_> {
             return Ok(());
         }
         let words = ["apt-mark", "manual", "--"].into_iter().map(String::from).chain(names);
-        self.perform(&Command { environment: plain(), ..Command::new(words) }, "apt-mark manual failed").map(|_| ())
+        self.perform(
+            &Command { environment: plain(), ..Command::new(words) },
+            "apt-mark manual failed",
+        )
+        .map(|_| ())
     }
 }
 

@@ -17,7 +17,8 @@ use std::sync::Arc;
 /// removal. The plan may show a version as unknown, but later simulations need a concrete one.
 const RESOLVED: &str = "resolved package";
 /// The package list fields that are not in dpkg's status, or that do not affect resolution.
-const OMITTED_FIELDS: [&str; 9] = ["Description", "Filename", "MD5sum", "SHA1", "SHA256", "SHA512", "Size", "Status", "Tag"];
+const OMITTED_FIELDS: [&str; 9] =
+    ["Description", "Filename", "MD5sum", "SHA1", "SHA256", "SHA512", "Size", "Status", "Tag"];
 
 /// The cached output of `apt-cache show`, by `name=version`; `None` for a version that apt cannot
 /// find, such as that of a package file.
@@ -36,7 +37,9 @@ pub(super) struct PlannedStatus {
 
 /// Returns apt's name of the package in a paragraph, on a host that has the packages `installed`.
 pub(super) fn name_in(paragraph: &str, installed: &Installed) -> String {
-    installed.name_of(&format!("{}:{}", field(paragraph, "Package"), field(paragraph, "Architecture"))).to_owned()
+    installed
+        .name_of(&format!("{}:{}", field(paragraph, "Package"), field(paragraph, "Architecture")))
+        .to_owned()
 }
 
 /// Converts a package list paragraph to the status paragraph of an installed package.
@@ -44,7 +47,9 @@ fn as_installed(paragraph: &str) -> String {
     let mut is_kept = true;
     let kept = paragraph.lines().filter(|line| {
         if !line.starts_with([' ', '\t']) {
-            is_kept = !OMITTED_FIELDS.iter().any(|name| line.strip_prefix(name).is_some_and(|rest| rest.starts_with([':', '-'])));
+            is_kept = !OMITTED_FIELDS.iter().any(|name| {
+                line.strip_prefix(name).is_some_and(|rest| rest.starts_with([':', '-']))
+            });
         }
         is_kept && !line.is_empty()
     });
@@ -53,15 +58,27 @@ fn as_installed(paragraph: &str) -> String {
 
 /// Returns `status` with the `planned` packages replacing its own entries, and with `selections`
 /// applied.
-fn amend_status(status: &str, planned: &Planned, selections: &HashMap<String, String>, installed: &Installed) -> String {
-    let own = status.split("\n\n").map(|paragraph| paragraph.trim_matches('\n')).filter(|paragraph| !paragraph.is_empty());
+fn amend_status(
+    status: &str,
+    planned: &Planned,
+    selections: &HashMap<String, String>,
+    installed: &Installed,
+) -> String {
+    let own = status
+        .split("\n\n")
+        .map(|paragraph| paragraph.trim_matches('\n'))
+        .filter(|paragraph| !paragraph.is_empty());
     let stays = own.filter(|paragraph| !planned.contains_key(&name_in(paragraph, installed)));
     let mut text = String::with_capacity(status.len());
     for paragraph in stays.chain(planned.values().flatten().map(|paragraph| &**paragraph)) {
         let selection = selections.get(&name_in(paragraph, installed));
         for line in paragraph.lines() {
-            match selection.zip(line.strip_prefix("Status: ").and_then(|words| words.split_once(' '))) {
-                Some((selection, (_, state))) => text.extend(["Status: ", selection, " ", state, "\n"]),
+            match selection
+                .zip(line.strip_prefix("Status: ").and_then(|words| words.split_once(' ')))
+            {
+                Some((selection, (_, state))) => {
+                    text.extend(["Status: ", selection, " ", state, "\n"])
+                }
                 None => text.extend([line, "\n"]),
             }
         }
@@ -77,8 +94,12 @@ impl Packages<'_> {
         for line in said.lines().filter(|_| !self.host.is_live()).collect::<Vec<_>>() {
             let version = line.split_once(" (").and_then(|(_, rest)| rest.split([' ', ')']).next());
             match line.split(' ').collect::<Vec<_>>()[..] {
-                ["Inst", name, ..] if version.is_some() => self.host.overlay().set_state(RESOLVED, name, version.map(str::to_owned).into()),
-                ["Remv" | "Purg", name, ..] => self.host.overlay().set_state(RESOLVED, name, Value::Null),
+                ["Inst", name, ..] if version.is_some() => {
+                    self.host.overlay().set_state(RESOLVED, name, version.map(str::to_owned).into())
+                }
+                ["Remv" | "Purg", name, ..] => {
+                    self.host.overlay().set_state(RESOLVED, name, Value::Null)
+                }
                 _ => {}
             }
         }
@@ -86,17 +107,31 @@ impl Packages<'_> {
 
     /// Returns the status paragraphs of these versions, each given as `name=version`. apt is only
     /// queried for versions that are not cached.
-    pub(super) fn paragraphs(&mut self, versions: &[String]) -> Result<Vec<Option<Arc<str>>>, ModuleError> {
+    pub(super) fn paragraphs(
+        &mut self,
+        versions: &[String],
+    ) -> Result<Vec<Option<Arc<str>>>, ModuleError> {
         let known = &self.host.of_plan.of::<Paragraphs>().0;
-        let new: Vec<String> = versions.iter().filter(|version| !known.contains_key(*version)).cloned().collect();
+        let new: Vec<String> =
+            versions.iter().filter(|version| !known.contains_key(*version)).cloned().collect();
         if !new.is_empty() {
-            let argv = ["apt-cache".to_string()].into_iter().chain(self.lists_of_apt()?).chain(["show".into(), "--".into()]);
-            let shown = self.host.query(&Command { environment: plain(), ..Command::new(argv.chain(new.iter().cloned())) })?.text();
+            let argv = ["apt-cache".to_string()]
+                .into_iter()
+                .chain(self.lists_of_apt()?)
+                .chain(["show".into(), "--".into()]);
+            let shown = self
+                .host
+                .query(&Command {
+                    environment: plain(),
+                    ..Command::new(argv.chain(new.iter().cloned()))
+                })?
+                .text();
             let installed = self.dpkg()?;
             let known = &mut self.host.of_plan.of::<Paragraphs>().0;
             known.extend(new.into_iter().map(|version| (version, None)));
             for paragraph in shown.split("\n\n") {
-                let version = format!("{}={}", name_in(paragraph, &installed), field(paragraph, "Version"));
+                let version =
+                    format!("{}={}", name_in(paragraph, &installed), field(paragraph, "Version"));
                 known.insert(version, Some(as_installed(paragraph).into()));
             }
         }
@@ -108,10 +143,16 @@ impl Packages<'_> {
     /// apt's lists. Empty in an apply.
     pub(super) fn planned_packages(&mut self) -> Result<Planned, ModuleError> {
         let resolved = self.planned_states(RESOLVED);
-        let (come, go): (Vec<_>, Vec<_>) = resolved.into_iter().partition(|(_, version)| *version != Value::Null);
-        let paragraphs = self.paragraphs(&come.iter().map(|(name, version)| format!("{name}={version}")).collect::<Vec<_>>())?;
+        let (come, go): (Vec<_>, Vec<_>) =
+            resolved.into_iter().partition(|(_, version)| *version != Value::Null);
+        let paragraphs = self.paragraphs(
+            &come.iter().map(|(name, version)| format!("{name}={version}")).collect::<Vec<_>>(),
+        )?;
         let come = come.into_iter().zip(paragraphs).filter(|(_, paragraph)| paragraph.is_some());
-        Ok(come.map(|((name, _), paragraph)| (name, paragraph)).chain(go.into_iter().map(|(name, _)| (name, None))).collect())
+        Ok(come
+            .map(|((name, _), paragraph)| (name, paragraph))
+            .chain(go.into_iter().map(|(name, _)| (name, None)))
+            .collect())
     }
 
     /// Returns the plan's overlay states of this `kind`, by name. Empty in an apply.
@@ -119,27 +160,39 @@ impl Packages<'_> {
         if self.host.is_live() {
             return Vec::new();
         }
-        self.host.overlay().states_of(kind).map(|(name, state)| (name.to_owned(), state.clone())).collect()
+        self.host
+            .overlay()
+            .states_of(kind)
+            .map(|(name, state)| (name.to_owned(), state.clone()))
+            .collect()
     }
 
     /// Returns the dpkg selections, such as `hold` or `install`, that the earlier tasks of a plan
     /// set.
     fn planned_selections(&mut self) -> HashMap<String, String> {
         // A setting's key consists of its name and its field name.
-        let of_package = |(key, state): (String, Value)| Some((key.split(' ').next()?.to_owned(), state.as_str()?.to_owned()));
+        let of_package = |(key, state): (String, Value)| {
+            Some((key.split(' ').next()?.to_owned(), state.as_str()?.to_owned()))
+        };
         self.planned_states(SELECTION).into_iter().filter_map(of_package).collect()
     }
 
     /// Returns dpkg's database as it would be after the earlier tasks of a plan; in an apply, the
     /// real one.
     pub(in crate::packages) fn expected(&mut self) -> Result<Arc<Installed>, ModuleError> {
-        let (installed, planned, selections) = (self.dpkg()?, self.planned_packages()?, self.planned_selections());
+        let (installed, planned, selections) =
+            (self.dpkg()?, self.planned_packages()?, self.planned_selections());
         if planned.is_empty() && selections.is_empty() {
             return Ok(installed);
         }
-        let mut expected = installed.after(planned.iter().map(|(name, paragraph)| (name.as_str(), paragraph.as_deref())));
+        let mut expected = installed
+            .after(planned.iter().map(|(name, paragraph)| (name.as_str(), paragraph.as_deref())));
         for (name, selection) in selections {
-            let _ = if selection == "hold" { expected.held.insert(name) } else { expected.held.remove(&name) };
+            let _ = if selection == "hold" {
+                expected.held.insert(name)
+            } else {
+                expected.held.remove(&name)
+            };
         }
         Ok(Arc::new(expected))
     }
@@ -149,17 +202,26 @@ impl Packages<'_> {
     pub(super) fn planned_status(&mut self) -> Result<Option<PlannedStatus>, ModuleError> {
         let (installed, planned) = (self.dpkg()?, self.planned_packages()?);
         let is_complete = planned.len() == self.planned_states(RESOLVED).len();
-        let (selections, marks) = (self.planned_selections(), self.planned_marks(&installed, is_complete));
+        let (selections, marks) =
+            (self.planned_selections(), self.planned_marks(&installed, is_complete));
         if planned.is_empty() && selections.is_empty() && marks.is_none() {
             return Ok(None);
         }
         let write = || {
             let folder = PrivateFolder::new().ok()?;
-            let status = amend_status(&String::from_utf8_lossy(&std::fs::read(STATUS).ok()?), &planned, &selections, &installed);
+            let status = amend_status(
+                &String::from_utf8_lossy(&std::fs::read(STATUS).ok()?),
+                &planned,
+                &selections,
+                &installed,
+            );
             // apt would write the planned packages to the host's cache. An in-memory cache is just
             // as fast to build.
             let mut options = vec!["-o".to_owned(), "Dir::Cache::pkgcache=".to_owned()];
-            for (name, text) in [("status", status)].into_iter().chain(marks.map(|marks| ("extended_states", marks))) {
+            for (name, text) in [("status", status)]
+                .into_iter()
+                .chain(marks.map(|marks| ("extended_states", marks)))
+            {
                 let path = folder.path().join(name);
                 std::fs::write(&path, text).ok()?;
                 options.extend(["-o".to_owned(), format!("Dir::State::{name}={}", path.display())]);
@@ -177,17 +239,27 @@ mod tests {
     #[test]
     fn a_listed_package_becomes_an_installed_one() {
         let listed = "Package: shop\nVersion: 2\nInstalled-Size: 9\nDescription-en: sells\n more\nDepends: a,\n b\nSize: 7\nSHA256: 00\n";
-        assert_eq!(as_installed(listed), "Package: shop\nVersion: 2\nInstalled-Size: 9\nDepends: a,\n b\nStatus: install ok installed");
+        assert_eq!(
+            as_installed(listed),
+            "Package: shop\nVersion: 2\nInstalled-Size: 9\nDepends: a,\n b\nStatus: install ok installed"
+        );
     }
 
     #[test]
     fn planned_packages_take_the_place_of_those_of_their_architecture() {
         let one = |name: &str, architecture: &str, version: u8, selection: &str| {
-            format!("Package: {name}\nStatus: {selection} ok installed\nArchitecture: {architecture}\nVersion: {version}\n\n")
+            format!(
+                "Package: {name}\nStatus: {selection} ok installed\nArchitecture: {architecture}\nVersion: {version}\n\n"
+            )
         };
         let there = [("lib", "amd64"), ("lib", "i386"), ("old", "all"), ("kept", "all")];
-        let status = there.map(|(name, architecture)| one(name, architecture, 1, "install")).concat();
-        let planned = [("lib".into(), Some(one("lib", "amd64", 2, "install").trim().into())), ("old".into(), None)].into();
+        let status =
+            there.map(|(name, architecture)| one(name, architecture, 1, "install")).concat();
+        let planned = [
+            ("lib".into(), Some(one("lib", "amd64", 2, "install").trim().into())),
+            ("old".into(), None),
+        ]
+        .into();
         assert_eq!(
             amend_status(
                 &status,
@@ -195,7 +267,12 @@ mod tests {
                 &[("kept".into(), "hold".into())].into(),
                 &Installed::parse(&one("dpkg", "amd64", 1, "install"))
             ),
-            [one("lib", "i386", 1, "install"), one("kept", "all", 1, "hold"), one("lib", "amd64", 2, "install")].concat()
+            [
+                one("lib", "i386", 1, "install"),
+                one("kept", "all", 1, "hold"),
+                one("lib", "amd64", 2, "install")
+            ]
+            .concat()
         );
     }
 }

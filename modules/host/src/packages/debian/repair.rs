@@ -33,10 +33,13 @@ pub(in crate::packages) fn under_policy() -> String {
     )
 }
 
-/// Returns the text of dpkg's journal, oldest entry first; empty unless dpkg is running or was interrupted.
+/// Returns the text of dpkg's journal, oldest entry first; empty unless dpkg is running or was
+/// interrupted.
 pub(in crate::packages) fn journal() -> String {
     let names = fs::read_dir(JOURNAL).into_iter().flatten().flatten().map(|entry| entry.path());
-    let is_number = |path: &std::path::PathBuf| path.file_name().is_some_and(|name| name.as_encoded_bytes().iter().all(u8::is_ascii_digit));
+    let is_number = |path: &std::path::PathBuf| {
+        path.file_name().is_some_and(|name| name.as_encoded_bytes().iter().all(u8::is_ascii_digit))
+    };
     let mut names: Vec<_> = names.filter(is_number).collect();
     names.sort();
     let texts = names.iter().filter_map(|path| fs::read(path).ok());
@@ -52,7 +55,11 @@ fn is_dpkg_locked() -> bool {
 impl Packages<'_> {
     /// Finishes an interrupted dpkg run with `dpkg --configure -a`, and restores `policy-rc.d`. An
     /// apply waits up to `patience` seconds for dpkg's lock, and does nothing if it is still held.
-    pub(in crate::packages) fn mend_dpkg(&mut self, dpkg_options: &[String], patience: u64) -> Result<(), ModuleError> {
+    pub(in crate::packages) fn mend_dpkg(
+        &mut self,
+        dpkg_options: &[String],
+        patience: u64,
+    ) -> Result<(), ModuleError> {
         const LINE: &str = "dpkg --configure -a";
         if !Path::new(STATUS).exists() {
             return Ok(());
@@ -73,46 +80,70 @@ impl Packages<'_> {
         let unfinished = self.dpkg()?.unfinished.clone();
         let names: Vec<&str> = unfinished.iter().map(|(name, _)| name.as_str()).collect();
         let what = if names.is_empty() { String::new() } else { format!(": {}", names.join(", ")) };
-        self.host.warn(format!("an installation was interrupted on this host{what}; `{LINE}` ends it first"));
+        self.host.warn(format!(
+            "an installation was interrupted on this host{what}; `{LINE}` ends it first"
+        ));
         self.host.record(Change::new(Action::Run, "command", LINE));
         if !self.host.is_live() {
             let overlay = self.host.overlay();
             overlay.set_state("command", LINE, Value::Bool(true));
-            unfinished.iter().for_each(|(name, version)| overlay.set_state(KIND, name, version.as_str().into()));
+            unfinished
+                .iter()
+                .for_each(|(name, version)| overlay.set_state(KIND, name, version.as_str().into()));
         }
         let options = dpkg_options.iter().map(|option| format!("--{option}"));
-        let argv = std::iter::once("dpkg".to_string()).chain(options).chain(["--configure".into(), "-a".into()]);
+        let argv = std::iter::once("dpkg".to_string())
+            .chain(options)
+            .chain(["--configure".into(), "-a".into()]);
         let mut environment = plain();
         environment.push(("DEBIAN_FRONTEND".into(), "noninteractive".into()));
         let done = self.host.perform(&Command { environment, ..Command::new(argv).whole() })?;
         if let Some(output) = done.filter(|output| !output.success()) {
             // If this blocks the task, the task itself will fail.
-            self.host.warn(format!("`{LINE}` did not end all of it: {}", crate::packages::failure::of_dpkg(&output).join("\n")));
+            self.host.warn(format!(
+                "`{LINE}` did not end all of it: {}",
+                crate::packages::failure::of_dpkg(&output).join("\n")
+            ));
         }
         Ok(())
     }
 
-    /// Removes the temporary `policy-rc.d` that an interrupted installation left, and restores the original, if any. Does nothing in a
-    /// plan.
+    /// Removes the temporary `policy-rc.d` that an interrupted installation left, and restores the
+    /// original, if any. Does nothing in a plan.
     fn restore_policy(&mut self) -> Result<(), ModuleError> {
-        let is_ours = fs::read_to_string(POLICY).is_ok_and(|text| text.lines().any(|line| line == POLICY_MARKER));
+        let is_ours = fs::read_to_string(POLICY)
+            .is_ok_and(|text| text.lines().any(|line| line == POLICY_MARKER));
         if !is_ours || !self.host.is_live() {
             return Ok(());
         }
         let kept = format!("{POLICY}.engine");
-        let done = if Path::new(&kept).exists() { fs::rename(&kept, POLICY) } else { fs::remove_file(POLICY) };
-        done.map_err(|e| ModuleError::failed(format!("cannot put back {POLICY}, which an interrupted installation left: {}", words_of(&e))))
+        let done = if Path::new(&kept).exists() {
+            fs::rename(&kept, POLICY)
+        } else {
+            fs::remove_file(POLICY)
+        };
+        done.map_err(|e| {
+            ModuleError::failed(format!(
+                "cannot put back {POLICY}, which an interrupted installation left: {}",
+                words_of(&e)
+            ))
+        })
     }
 
     /// Removes the stale lock file of a pacman that was killed. Does nothing for other managers.
     pub(in crate::packages) fn mend_others(&mut self, manager: Manager) -> Result<(), ModuleError> {
-        if manager != Manager::Pacman || !Path::new(PACMAN_LOCK).exists() || is_process_running("pacman") {
+        if manager != Manager::Pacman
+            || !Path::new(PACMAN_LOCK).exists()
+            || is_process_running("pacman")
+        {
             return Ok(());
         }
         if self.host.remembered("file", PACMAN_LOCK).is_some() {
             return Ok(());
         }
-        self.host.warn(format!("pacman was interrupted on this host: its lock {PACMAN_LOCK} is nobody's and goes first"));
+        self.host.warn(format!(
+            "pacman was interrupted on this host: its lock {PACMAN_LOCK} is nobody's and goes first"
+        ));
         self.host.record(Change::new(Action::Run, "command", format!("rm {PACMAN_LOCK}")));
         if !self.host.is_live() {
             self.host.overlay().set_state("file", PACMAN_LOCK, Value::Null);
@@ -120,7 +151,9 @@ impl Packages<'_> {
         }
         match fs::remove_file(PACMAN_LOCK) {
             Err(e) if e.kind() != ErrorKind::NotFound => {
-                Err(Failure::new(format!("cannot remove {PACMAN_LOCK}: {}", words_of(&e))).hint("does it need `become: true`?").into())
+                Err(Failure::new(format!("cannot remove {PACMAN_LOCK}: {}", words_of(&e)))
+                    .hint("does it need `become: true`?")
+                    .into())
             }
             _ => Ok(()),
         }
@@ -130,7 +163,8 @@ impl Packages<'_> {
 /// Returns true if a process with this name is running.
 fn is_process_running(name: &str) -> bool {
     let all = fs::read_dir("/proc").into_iter().flatten().flatten();
-    all.filter_map(|entry| fs::read_to_string(entry.path().join("comm")).ok()).any(|comm| comm.trim_end() == name)
+    all.filter_map(|entry| fs::read_to_string(entry.path().join("comm")).ok())
+        .any(|comm| comm.trim_end() == name)
 }
 
 #[cfg(test)]

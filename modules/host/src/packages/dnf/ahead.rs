@@ -50,8 +50,8 @@ struct IncomingPackage {
 }
 
 impl IncomingPackage {
-    /// Pairs each row of a transaction with its provides, requires and recommends, parsed from `repoquery` output. Returns `None` if the
-    /// output lacks one of the packages.
+    /// Pairs each row of a transaction with its provides, requires and recommends, parsed from
+    /// `repoquery` output. Returns `None` if the output lacks one of the packages.
     fn all(rows: Vec<Row>, printed: &str) -> Option<Vec<IncomingPackage>> {
         let mut lists: HashMap<(&str, &str), Vec<String>> = HashMap::new();
         let (mut name, mut list) = ("", "");
@@ -62,8 +62,13 @@ impl IncomingPackage {
                 Some(title) => list = title,
                 // Keep conditions such as `(a if b)` intact, and strip the version from other
                 // lines.
-                None if line.starts_with('(') => lists.entry((name, list)).or_default().push(line.to_owned()),
-                None => lists.entry((name, list)).or_default().extend(line.split(' ').next().map(str::to_owned)),
+                None if line.starts_with('(') => {
+                    lists.entry((name, list)).or_default().push(line.to_owned())
+                }
+                None => lists
+                    .entry((name, list))
+                    .or_default()
+                    .extend(line.split(' ').next().map(str::to_owned)),
             }
         }
         let coming = |row: Row| {
@@ -86,8 +91,8 @@ impl Resolved {
         (0..self.coming.len()).filter(|at| self.coming[*at].provides.contains(capability)).collect()
     }
 
-    /// Derives from the batch resolution the transaction that dnf would show for the packages `own` alone. Returns `None` if that is
-    /// uncertain.
+    /// Derives from the batch resolution the transaction that dnf would show for the packages `own`
+    /// alone. Returns `None` if that is uncertain.
     fn rows_for(&self, own: &[String]) -> Option<Vec<Row>> {
         let place = |name: &String| self.coming.iter().position(|coming| coming.row.name == *name);
         let mut come: BTreeSet<usize> = own.iter().map(place).collect::<Option<_>>()?;
@@ -97,16 +102,26 @@ impl Resolved {
         let mut doubtful: Vec<Vec<usize>> = Vec::new();
         while let Some(at) = left.pop() {
             let IncomingPackage { requires, recommends, .. } = &self.coming[at];
-            for (need, counts) in requires.iter().map(|need| (need, true)).chain(recommends.iter().map(|need| (need, self.recommends))) {
+            for (need, counts) in requires
+                .iter()
+                .map(|need| (need, true))
+                .chain(recommends.iter().map(|need| (need, self.recommends)))
+            {
                 if need.starts_with('(') {
                     doubtful.extend(words_of_condition(need).map(|word| self.providers(word)));
                     continue;
                 }
                 // A virtual name such as `smtp-server` has several possible providers. rpm's
                 // generated names, such as those of libraries, have one.
-                let is_unique = |only: usize| self.coming[only].row.name == *need || need.contains(['(', '/']) || need.contains(".so");
+                let is_unique = |only: usize| {
+                    self.coming[only].row.name == *need
+                        || need.contains(['(', '/'])
+                        || need.contains(".so")
+                };
                 match self.providers(need)[..] {
-                    [only] if counts && is_unique(only) && !self.installed.contains(need) => left.extend(come.insert(only).then_some(only)),
+                    [only] if counts && is_unique(only) && !self.installed.contains(need) => {
+                        left.extend(come.insert(only).then_some(only))
+                    }
                     ref others => doubtful.push(others.to_vec()),
                 }
             }
@@ -118,9 +133,12 @@ impl Resolved {
     /// Returns true if each incoming package was requested, or is named by another one. A package
     /// pulled in by `Supplements` is neither.
     fn is_explained(&self) -> bool {
-        let mut come: Vec<usize> = self.asked.iter().flat_map(|name| self.providers(name)).collect();
+        let mut come: Vec<usize> =
+            self.asked.iter().flat_map(|name| self.providers(name)).collect();
         let mut next = 0;
-        while let Some(IncomingPackage { requires, recommends, .. }) = come.get(next).map(|at| &self.coming[*at]) {
+        while let Some(IncomingPackage { requires, recommends, .. }) =
+            come.get(next).map(|at| &self.coming[*at])
+        {
             let words = requires.iter().chain(recommends).flat_map(|need| words_of_condition(need));
             for at in words.flat_map(|word| self.providers(word)) {
                 come.extend((!come.contains(&at)).then_some(at));
@@ -144,19 +162,27 @@ fn words_of_condition(condition: &str) -> impl Iterator<Item = &str> {
 /// Returns true for a bare package name, as opposed to a versioned name, group, file, URL or
 /// pattern.
 fn is_plain(name: &str) -> bool {
-    name.starts_with(|c: char| c.is_ascii_alphanumeric()) && name.chars().all(|c| c.is_ascii_alphanumeric() || "+-._".contains(c))
+    name.starts_with(|c: char| c.is_ascii_alphanumeric())
+        && name.chars().all(|c| c.is_ascii_alphanumeric() || "+-._".contains(c))
 }
 
 impl Packages<'_> {
     /// In a plan, returns dnf's install transaction for `names`, derived from a cached resolution
     /// that also covers later tasks' packages; runs that first if worthwhile. Returns `None` if the
     /// task has to query dnf itself.
-    pub(super) fn resolved_ahead(&mut self, names: &[String], options: &DnfOptions) -> Result<Option<Vec<Row>>, ModuleError> {
-        if self.host.is_live() || options.root.is_some() || !names.iter().all(|name| is_plain(name)) {
+    pub(super) fn resolved_ahead(
+        &mut self,
+        names: &[String],
+        options: &DnfOptions,
+    ) -> Result<Option<Vec<Row>>, ModuleError> {
+        if self.host.is_live() || options.root.is_some() || !names.iter().all(|name| is_plain(name))
+        {
             return Ok(None);
         }
         let given = (options.flags.clone(), self.lists_of_dnf()?);
-        let knows = |resolved: &Resolved| resolved.given == given && names.iter().all(|name| resolved.asked.contains(name));
+        let knows = |resolved: &Resolved| {
+            resolved.given == given && names.iter().all(|name| resolved.asked.contains(name))
+        };
         if !self.host.of_plan.get::<Resolved>().is_some_and(knows) {
             let Some(resolved) = self.resolve_later(names, options)? else { return Ok(None) };
             self.host.of_plan.set(Resolved { given, ..resolved });
@@ -169,13 +195,22 @@ impl Packages<'_> {
 
     /// Returns true if a plan has resolved this package together with those of all later tasks.
     pub(in crate::packages) fn is_resolved(&self, name: &str) -> bool {
-        self.host.of_plan.get::<Resolved>().is_some_and(|resolved| resolved.served.is_some() && resolved.asked.contains(name))
+        self.host
+            .of_plan
+            .get::<Resolved>()
+            .is_some_and(|resolved| resolved.served.is_some() && resolved.asked.contains(name))
     }
 
     /// Resolves `names` together with the packages of later tasks. Returns `None` if there are too
     /// few of them.
-    fn resolve_later(&mut self, names: &[String], options: &DnfOptions) -> Result<Option<Resolved>, ModuleError> {
-        if let Some(served) = self.host.of_plan.get_mut::<Resolved>().and_then(|earlier| earlier.served.take()) {
+    fn resolve_later(
+        &mut self,
+        names: &[String],
+        options: &DnfOptions,
+    ) -> Result<Option<Resolved>, ModuleError> {
+        if let Some(served) =
+            self.host.of_plan.get_mut::<Resolved>().and_then(|earlier| earlier.served.take())
+        {
             self.note_served(served);
         }
         let (waiting, guessed) = (self.host.packages_later.clone(), self.guessed_packages());
@@ -184,7 +219,11 @@ impl Packages<'_> {
         let is_worth = |asked: &[String]| asked.len() >= names.len() + MIN_BATCH_PACKAGES - 1;
         if all.len() > certain.len() && is_worth(&all) {
             if let Some(resolved) = self.resolve(&all, options)? {
-                return Ok(Some(Resolved { asked: all.into_iter().collect(), served: Some(0), ..resolved }));
+                return Ok(Some(Resolved {
+                    asked: all.into_iter().collect(),
+                    served: Some(0),
+                    ..resolved
+                }));
             }
             self.stop_guessing();
         }
@@ -195,34 +234,58 @@ impl Packages<'_> {
         Ok(Some(Resolved { asked: certain.into_iter().collect(), ..resolved }))
     }
 
-    /// Returns `names` followed by those of `later` that are neither installed nor planned; dnf would upgrade the installed ones.
-    fn with_later(&mut self, names: &[String], later: &[String], options: &DnfOptions) -> Result<Vec<String>, ModuleError> {
-        let later = later.iter().filter(|name| is_plain(name) && !names.contains(name) && self.planned(name).flatten().is_none());
+    /// Returns `names` followed by those of `later` that are neither installed nor planned; dnf
+    /// would upgrade the installed ones.
+    fn with_later(
+        &mut self,
+        names: &[String],
+        later: &[String],
+        options: &DnfOptions,
+    ) -> Result<Vec<String>, ModuleError> {
+        let later = later.iter().filter(|name| {
+            is_plain(name) && !names.contains(name) && self.planned(name).flatten().is_none()
+        });
         let later: BTreeSet<String> = later.take(MAX_BATCH_PACKAGES).cloned().collect();
         let installed = self.provided(later.iter(), options)?;
-        Ok(names.iter().cloned().chain(later.into_iter().filter(|name| !installed.contains(name))).collect())
+        Ok(names
+            .iter()
+            .cloned()
+            .chain(later.into_iter().filter(|name| !installed.contains(name)))
+            .collect())
     }
 
     /// Returns the given capabilities that installed packages provide.
-    fn provided<'n>(&mut self, names: impl Iterator<Item = &'n String>, options: &DnfOptions) -> Result<HashSet<String>, ModuleError> {
+    fn provided<'n>(
+        &mut self,
+        names: impl Iterator<Item = &'n String>,
+        options: &DnfOptions,
+    ) -> Result<HashSet<String>, ModuleError> {
         let names: Vec<&str> = names.map(String::as_str).collect();
         if names.is_empty() {
             return Ok(HashSet::new());
         }
-        let said = self.rpm(&[&["-q", "--whatprovides", "--"], &names[..]].concat(), options)?.text();
-        let missing: HashSet<&str> = said.lines().filter_map(|line| line.strip_prefix("no package provides ")).collect();
+        let said =
+            self.rpm(&[&["-q", "--whatprovides", "--"], &names[..]].concat(), options)?.text();
+        let missing: HashSet<&str> =
+            said.lines().filter_map(|line| line.strip_prefix("no package provides ")).collect();
         Ok(names.into_iter().filter(|name| !missing.contains(name)).map(str::to_owned).collect())
     }
 
-    /// Dry-runs the installation of `asked` and queries the dependencies of every package in it. Returns `None` if it does anything but
-    /// install new packages, or cannot be split up by task.
-    fn resolve(&mut self, asked: &[String], options: &DnfOptions) -> Result<Option<Resolved>, ModuleError> {
+    /// Dry-runs the installation of `asked` and queries the dependencies of every package in it.
+    /// Returns `None` if it does anything but install new packages, or cannot be split up by task.
+    fn resolve(
+        &mut self,
+        asked: &[String],
+        options: &DnfOptions,
+    ) -> Result<Option<Resolved>, ModuleError> {
         tracing::debug!(packages = asked.len(), "resolving one dnf transaction for several tasks");
         let mut install = |names: &[String]| self.ask_dnf("install", "--assumeno", names, options);
         let mut said = install(asked)?;
         // An unknown package may come from a repository that an earlier task adds.
-        let unknown: Vec<&str> = said.lines().filter_map(|line| line.strip_prefix("No match for argument: ")).collect();
-        let found: Vec<String> = asked.iter().filter(|name| !unknown.contains(&name.as_str())).cloned().collect();
+        let unknown: Vec<&str> =
+            said.lines().filter_map(|line| line.strip_prefix("No match for argument: ")).collect();
+        let found: Vec<String> =
+            asked.iter().filter(|name| !unknown.contains(&name.as_str())).cloned().collect();
         if (MIN_BATCH_PACKAGES..asked.len()).contains(&found.len()) {
             said = install(&found)?;
         }
@@ -230,35 +293,73 @@ impl Packages<'_> {
         if rows.is_empty() || !rows.iter().all(Row::is_new_and_native) {
             return Ok(None);
         }
-        let words: Vec<String> = [FORMAT.to_owned(), "--".to_owned()].into_iter().chain(rows.iter().map(Row::full)).collect();
-        let Some(coming) = IncomingPackage::all(rows, &self.ask_dnf("repoquery", "-q", &words, options)?) else { return Ok(None) };
+        let words: Vec<String> = [FORMAT.to_owned(), "--".to_owned()]
+            .into_iter()
+            .chain(rows.iter().map(Row::full))
+            .collect();
+        let Some(coming) =
+            IncomingPackage::all(rows, &self.ask_dnf("repoquery", "-q", &words, options)?)
+        else {
+            return Ok(None);
+        };
         let recommends = said.contains("\nInstalling weak dependencies:");
-        let mut resolved = Resolved { coming, recommends, asked: found.into_iter().collect(), ..Resolved::default() };
+        let mut resolved = Resolved {
+            coming,
+            recommends,
+            asked: found.into_iter().collect(),
+            ..Resolved::default()
+        };
         if !self.add_file_provides(&mut resolved, options)? {
             return Ok(None);
         }
-        let needs = resolved.coming.iter().flat_map(|coming| coming.requires.iter().chain(&coming.recommends));
-        let met: BTreeSet<&String> = needs.filter(|need| !need.starts_with('/') && !resolved.providers(need).is_empty()).collect();
+        let needs = resolved
+            .coming
+            .iter()
+            .flat_map(|coming| coming.requires.iter().chain(&coming.recommends));
+        let met: BTreeSet<&String> = needs
+            .filter(|need| !need.starts_with('/') && !resolved.providers(need).is_empty())
+            .collect();
         resolved.installed = self.provided(met.into_iter(), options)?;
         Ok(resolved.is_explained().then_some(resolved))
     }
 
     /// Adds each required file that the host lacks to the provides of the incoming packages that
-    /// contain it, because they do not list it themselves. Returns false if more than `MAX_FILE_LOOKUPS` files
-    /// would have to be looked up.
-    fn add_file_provides(&mut self, resolved: &mut Resolved, options: &DnfOptions) -> Result<bool, ModuleError> {
-        let needs = resolved.coming.iter().flat_map(|coming| coming.requires.iter().chain(&coming.recommends));
+    /// contain it, because they do not list it themselves. Returns false if more than
+    /// `MAX_FILE_LOOKUPS` files would have to be looked up.
+    fn add_file_provides(
+        &mut self,
+        resolved: &mut Resolved,
+        options: &DnfOptions,
+    ) -> Result<bool, ModuleError> {
+        let needs = resolved
+            .coming
+            .iter()
+            .flat_map(|coming| coming.requires.iter().chain(&coming.recommends));
         let files: BTreeSet<String> = needs.filter(|need| need.starts_with('/')).cloned().collect();
-        let (there, missing): (Vec<String>, Vec<String>) = files.into_iter().partition(|file| Path::new(file).exists());
+        let (there, missing): (Vec<String>, Vec<String>) =
+            files.into_iter().partition(|file| Path::new(file).exists());
         // A file that already exists is no reason to install an incoming package.
-        resolved.coming.iter_mut().for_each(|coming| coming.provides.retain(|capability| !there.contains(capability)));
-        let open: Vec<String> = missing.into_iter().filter(|file| resolved.providers(file).is_empty()).collect();
+        resolved
+            .coming
+            .iter_mut()
+            .for_each(|coming| coming.provides.retain(|capability| !there.contains(capability)));
+        let open: Vec<String> =
+            missing.into_iter().filter(|file| resolved.providers(file).is_empty()).collect();
         if open.len() > MAX_FILE_LOOKUPS {
             return Ok(false);
         }
         for file in open {
-            let holders = self.ask_dnf("repoquery", "-q", &["--qf=%{name}\\n".to_owned(), format!("--whatprovides={file}")], options)?;
-            for coming in resolved.coming.iter_mut().filter(|coming| holders.lines().any(|name| name == coming.row.name)) {
+            let holders = self.ask_dnf(
+                "repoquery",
+                "-q",
+                &["--qf=%{name}\\n".to_owned(), format!("--whatprovides={file}")],
+                options,
+            )?;
+            for coming in resolved
+                .coming
+                .iter_mut()
+                .filter(|coming| holders.lines().any(|name| name == coming.row.name))
+            {
                 coming.provides.insert(file.clone());
             }
         }
@@ -266,8 +367,16 @@ impl Packages<'_> {
     }
 
     /// Runs a read-only dnf command and returns its stdout, followed by its stderr for `install`.
-    fn ask_dnf(&mut self, verb: &str, option: &str, words: &[String], options: &DnfOptions) -> Result<String, ModuleError> {
-        let output = self.ask(Manager::Dnf, |more| command(Manager::Dnf, verb, words, options, &[&[option], more].concat()))?;
+    fn ask_dnf(
+        &mut self,
+        verb: &str,
+        option: &str,
+        words: &[String],
+        options: &DnfOptions,
+    ) -> Result<String, ModuleError> {
+        let output = self.ask(Manager::Dnf, |more| {
+            command(Manager::Dnf, verb, words, options, &[&[option], more].concat())
+        })?;
         Ok(if verb == "install" { output.text() + &output.errors() } else { output.text() })
     }
 }
@@ -277,27 +386,54 @@ mod tests {
     use super::*;
     use protocol::change::Action;
 
-    /// Packages as `NAME: what it provides besides; what it requires; what it recommends`, all of which come.
+    /// Packages as `NAME: what it provides besides; what it requires; what it recommends`, all of
+    /// which come.
     fn resolved(packages: &[&str]) -> Resolved {
         let (mut rows, mut printed) = (Vec::new(), String::new());
         for (name, lists) in packages.iter().map(|package| package.split_once(':').unwrap()) {
-            let lists: Vec<String> = lists.split(';').chain(["", ""]).map(|list| list.trim().replace(", ", "\n")).collect();
-            printed +=
-                &format!("={name}\n=provides\n{name} = 1-1\n{}\n=requires\n{}\n=recommends\n{}\n=\n\n", lists[0], lists[1], lists[2]);
-            rows.push(Row { action: Action::Create, older: false, name: name.into(), arch: "noarch".into(), version: "1-1".into() });
+            let lists: Vec<String> = lists
+                .split(';')
+                .chain(["", ""])
+                .map(|list| list.trim().replace(", ", "\n"))
+                .collect();
+            printed += &format!(
+                "={name}\n=provides\n{name} = 1-1\n{}\n=requires\n{}\n=recommends\n{}\n=\n\n",
+                lists[0], lists[1], lists[2]
+            );
+            rows.push(Row {
+                action: Action::Create,
+                older: false,
+                name: name.into(),
+                arch: "noarch".into(),
+                version: "1-1".into(),
+            });
         }
         Resolved { coming: IncomingPackage::all(rows, &printed).unwrap(), ..Resolved::default() }
     }
 
     fn names_for(resolved: &Resolved, name: &str) -> Option<String> {
-        Some(resolved.rows_for(&[name.to_owned()])?.into_iter().map(|row| row.name).collect::<Vec<_>>().join(" "))
+        Some(
+            resolved
+                .rows_for(&[name.to_owned()])?
+                .into_iter()
+                .map(|row| row.name)
+                .collect::<Vec<_>>()
+                .join(" "),
+        )
     }
 
     #[test]
     fn each_task_has_what_its_packages_need() {
-        let all =
-            resolved(&["web:; libweb.so.1()(64bit), /bin/sh", "libweb: libweb.so.1()(64bit); zlib >= 1", "zlib:", "shop:; zlib", "tool:"]);
-        for (name, expected) in [("web", "web libweb zlib"), ("shop", "zlib shop"), ("tool", "tool")] {
+        let all = resolved(&[
+            "web:; libweb.so.1()(64bit), /bin/sh",
+            "libweb: libweb.so.1()(64bit); zlib >= 1",
+            "zlib:",
+            "shop:; zlib",
+            "tool:",
+        ]);
+        for (name, expected) in
+            [("web", "web libweb zlib"), ("shop", "zlib shop"), ("tool", "tool")]
+        {
             assert_eq!(names_for(&all, name).as_deref(), Some(expected));
         }
         assert_eq!(names_for(&all, "nowhere"), None);
@@ -318,14 +454,19 @@ mod tests {
         for name in ["blog", "web", "tool", "shop"] {
             assert_eq!(names_for(&all, name), None, "{name}");
         }
-        assert_eq!(names_for(&all, "own").as_deref(), Some("mail own"), "it brings the one that is in doubt anyway");
+        assert_eq!(
+            names_for(&all, "own").as_deref(),
+            Some("mail own"),
+            "it brings the one that is in doubt anyway"
+        );
         all.recommends = true;
         assert_eq!(names_for(&all, "tool").as_deref(), Some("mail tool"));
     }
 
     #[test]
     fn a_package_that_nobody_names_spoils_the_answer() {
-        let mut all = resolved(&["web:; (fonts(x86-64) or other)", "fonts: fonts(x86-64)", "web-langpack:"]);
+        let mut all =
+            resolved(&["web:; (fonts(x86-64) or other)", "fonts: fonts(x86-64)", "web-langpack:"]);
         all.asked.insert("web".into());
         assert!(!all.is_explained());
         all.asked.insert("web-langpack".into());

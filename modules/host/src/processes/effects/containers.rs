@@ -4,13 +4,15 @@
 use super::CommandEffects;
 use std::path::Path;
 
-/// Predicts what a `docker`, `podman` or `nerdctl` command may create on the host. `words` are its arguments, `folder` its working
-/// directory.
+/// Predicts what a `docker`, `podman` or `nerdctl` command may create on the host. `words` are its
+/// arguments, `folder` its working directory.
 pub(super) fn left_by(words: &[&str], folder: &Path) -> CommandEffects {
     let mut left = CommandEffects { others: true, ..CommandEffects::default() };
     let mut verbs = words.iter().copied().filter(|word| !word.starts_with('-'));
     let verb = match verbs.next() {
-        Some("container" | "image" | "volume" | "network" | "compose") => verbs.next().unwrap_or_default(),
+        Some("container" | "image" | "volume" | "network" | "compose") => {
+            verbs.next().unwrap_or_default()
+        }
         verb => verb.unwrap_or_default(),
     };
     match verb {
@@ -30,36 +32,46 @@ pub(super) fn left_by(words: &[&str], folder: &Path) -> CommandEffects {
                     "-v" | "--volume" => add_volume(next(), folder, &mut left),
                     "--mount" => add_mount(next(), folder, &mut left),
                     _ => {
-                        word.strip_prefix("--volume=").into_iter().for_each(|given| add_volume(given, folder, &mut left));
-                        word.strip_prefix("--mount=").into_iter().for_each(|given| add_mount(given, folder, &mut left));
+                        word.strip_prefix("--volume=")
+                            .into_iter()
+                            .for_each(|given| add_volume(given, folder, &mut left));
+                        word.strip_prefix("--mount=")
+                            .into_iter()
+                            .for_each(|given| add_mount(given, folder, &mut left));
                     }
                 }
             }
         }
         // The container's mounts were set when it was created, and are not visible in this command.
         "exec" | "start" | "restart" | "up" | "deploy" => left.starts = true,
-        "build" | "pull" | "push" | "tag" | "stop" | "kill" | "rm" | "rmi" | "rename" | "wait" | "pause" | "unpause" | "connect"
-        | "disconnect" | "prune" | "down" => {}
+        "build" | "pull" | "push" | "tag" | "stop" | "kill" | "rm" | "rmi" | "rename" | "wait"
+        | "pause" | "unpause" | "connect" | "disconnect" | "prune" | "down" => {}
         _ => return CommandEffects::anything(),
     }
     left
 }
 
-/// Adds the host path of a writable `-v SOURCE:TARGET[:OPTIONS]` to the effects `left`. A source without a `/` is a named volume and is
-/// ignored.
+/// Adds the host path of a writable `-v SOURCE:TARGET[:OPTIONS]` to the effects `left`. A source
+/// without a `/` is a named volume and is ignored.
 fn add_volume(given: &str, folder: &Path, left: &mut CommandEffects) {
     let mut parts = given.split(':');
-    let (source, _, options) = (parts.next().unwrap_or_default(), parts.next(), parts.next().unwrap_or_default());
+    let (source, _, options) =
+        (parts.next().unwrap_or_default(), parts.next(), parts.next().unwrap_or_default());
     if source.contains(['/', '$']) && !options.split(',').any(|option| option == "ro") {
         left.write(source, folder);
     }
 }
 
-/// Adds the host path of a writable `--mount type=bind,source=/x,target=/y[,readonly]` to the effects `left`.
+/// Adds the host path of a writable `--mount type=bind,source=/x,target=/y[,readonly]` to the
+/// effects `left`.
 fn add_mount(given: &str, folder: &Path, left: &mut CommandEffects) {
     let options: Vec<&str> = given.split(',').collect();
-    let source = options.iter().find_map(|option| option.strip_prefix("src=").or_else(|| option.strip_prefix("source=")));
-    let is_read_only = options.iter().any(|option| matches!(*option, "ro" | "readonly" | "ro=true" | "readonly=true"));
+    let source = options
+        .iter()
+        .find_map(|option| option.strip_prefix("src=").or_else(|| option.strip_prefix("source=")));
+    let is_read_only = options
+        .iter()
+        .any(|option| matches!(*option, "ro" | "readonly" | "ro=true" | "readonly=true"));
     if let Some(source) = source.filter(|source| source.contains(['/', '$']) && !is_read_only) {
         left.write(source, folder);
     }
@@ -78,15 +90,28 @@ mod tests {
         for (line, paths) in [
             ("run --rm -v /data:/data:ro -v logs:/log x init", ""),
             ("run -v ./data:/data --mount type=bind,src=/etc/x,dst=/x x", "/etc/x /srv/data"),
-            ("container run --mount=type=bind,source=/etc/x,target=/x,readonly --volume=/b:/b x", "/b"),
+            (
+                "container run --mount=type=bind,source=/etc/x,target=/x,readonly --volume=/b:/b x",
+                "/b",
+            ),
             ("network create web", ""),
         ] {
             let found = left(line);
-            let shown: Vec<String> = found.paths.iter().map(|path| path.display().to_string()).collect();
-            assert_eq!((shown.join(" ").as_str(), found.anything, found.others), (paths, false, true), "{line}");
+            let shown: Vec<String> =
+                found.paths.iter().map(|path| path.display().to_string()).collect();
+            assert_eq!(
+                (shown.join(" ").as_str(), found.anything, found.others),
+                (paths, false, true),
+                "{line}"
+            );
         }
         assert!(left("exec web init").starts && left("compose up -d").starts);
-        for line in ["run --privileged x", "run -v /var/run/docker.sock:/s x", "run -v $HOME:/h x", "cp web:/x /y"] {
+        for line in [
+            "run --privileged x",
+            "run -v /var/run/docker.sock:/s x",
+            "run -v $HOME:/h x",
+            "cp web:/x /y",
+        ] {
             assert!(left(line).anything, "{line}");
         }
     }

@@ -13,7 +13,8 @@ enum Part {
     End,
 }
 
-/// Predicts what a shell command line may create when it runs in `folder`. A line that cannot be parsed may create anything.
+/// Predicts what a shell command line may create when it runs in `folder`. A line that cannot be
+/// parsed may create anything.
 pub(super) fn left_by(line: &str, folder: &Path) -> CommandEffects {
     let (mut left, mut folder) = (CommandEffects::default(), folder.to_path_buf());
     let Some(parts) = parts(line, &folder, &mut left) else { return CommandEffects::anything() };
@@ -28,7 +29,9 @@ pub(super) fn left_by(line: &str, folder: &Path) -> CommandEffects {
             }
         }
         // Skip the shell keywords that precede a command.
-        let around = |word: &String| matches!(word.as_str(), "if" | "then" | "else" | "elif" | "while" | "do" | "!" | "{");
+        let around = |word: &String| {
+            matches!(word.as_str(), "if" | "then" | "else" | "elif" | "while" | "do" | "!" | "{")
+        };
         let words: Vec<String> = words.into_iter().skip_while(around).collect();
         match words.first().map(String::as_str) {
             None | Some("fi" | "done" | "}" | "set" | "exit" | ":" | "for" | "shopt") => {}
@@ -42,8 +45,9 @@ pub(super) fn left_by(line: &str, folder: &Path) -> CommandEffects {
     left
 }
 
-/// Tokenises a shell line into words, output redirections and command ends, and adds the effects of `$(…)` to `left`. Returns `None` for
-/// background jobs, subshells, backticks, here-documents and unclosed quotes.
+/// Tokenises a shell line into words, output redirections and command ends, and adds the effects of
+/// `$(…)` to `left`. Returns `None` for background jobs, subshells, backticks, here-documents and
+/// unclosed quotes.
 fn parts(line: &str, folder: &Path, left: &mut CommandEffects) -> Option<Vec<Part>> {
     let (mut parts, mut word) = (Vec::new(), None::<String>);
     let mut rest = line;
@@ -51,7 +55,11 @@ fn parts(line: &str, folder: &Path, left: &mut CommandEffects) -> Option<Vec<Par
         let after = &rest[c.len_utf8()..];
         if let Some(tail) = rest.strip_prefix("&>").or_else(|| rest.strip_prefix('>')) {
             // A preceding number is the redirection's file descriptor.
-            parts.extend(word.take().filter(|word| !word.chars().all(|c| c.is_ascii_digit())).map(Part::Word));
+            parts.extend(
+                word.take()
+                    .filter(|word| !word.chars().all(|c| c.is_ascii_digit()))
+                    .map(Part::Word),
+            );
             rest = match tail.strip_prefix('&') {
                 Some(other) => other.trim_start_matches(|c: char| c.is_ascii_digit() || c == '-'),
                 None => {
@@ -97,7 +105,12 @@ fn parts(line: &str, folder: &Path, left: &mut CommandEffects) -> Option<Vec<Par
 
 /// Appends the text up to the closing `"` to `word` and returns the rest of the line. Returns
 /// `None` if the quote is unclosed or contains a backtick.
-fn double_quoted<'a>(mut rest: &'a str, word: &mut String, folder: &Path, left: &mut CommandEffects) -> Option<&'a str> {
+fn double_quoted<'a>(
+    mut rest: &'a str,
+    word: &mut String,
+    folder: &Path,
+    left: &mut CommandEffects,
+) -> Option<&'a str> {
     loop {
         let c = rest.chars().next()?;
         rest = &rest[c.len_utf8()..];
@@ -118,9 +131,13 @@ fn double_quoted<'a>(mut rest: &'a str, word: &mut String, folder: &Path, left: 
     }
 }
 
-/// Adds the effects of the command substitution `(LINE)` that starts `text` to `left`, and returns the text after it; `None` if it is
-/// unclosed.
-fn command_substitution<'a>(text: &'a str, folder: &Path, left: &mut CommandEffects) -> Option<&'a str> {
+/// Adds the effects of the command substitution `(LINE)` that starts `text` to `left`, and returns
+/// the text after it; `None` if it is unclosed.
+fn command_substitution<'a>(
+    text: &'a str,
+    folder: &Path,
+    left: &mut CommandEffects,
+) -> Option<&'a str> {
     let mut depth = 0;
     for (at, c) in text.char_indices() {
         depth += i32::from(c == '(') - i32::from(c == ')');
@@ -164,7 +181,10 @@ mod tests {
             ("cd /etc && echo x >>x.conf", &["/etc/x.conf"]),
             ("echo x 2>/tmp/log | tee b", &["/srv/b", "/tmp/log"]),
         ] {
-            let expected = CommandEffects { paths: paths.iter().map(PathBuf::from).collect(), ..CommandEffects::default() };
+            let expected = CommandEffects {
+                paths: paths.iter().map(PathBuf::from).collect(),
+                ..CommandEffects::default()
+            };
             assert_eq!(left(line), expected, "{line}");
         }
     }

@@ -13,7 +13,9 @@ impl Units<'_> {
                 if file == name || file.rsplit_once('.').is_none_or(|(_, end)| end != kind) {
                     continue;
                 }
-                let Ok(Some(content)) = self.host.files().read(&folder.join(&file)) else { continue };
+                let Ok(Some(content)) = self.host.files().read(&folder.join(&file)) else {
+                    continue;
+                };
                 if is_alias(&String::from_utf8_lossy(&content), name) {
                     return Some(file);
                 }
@@ -32,13 +34,20 @@ impl Units<'_> {
         };
         let mut files = self.host.files();
         let Ok(Some(entries)) = files.list(&folder) else { return Vec::new() };
-        let wanting = entries.iter().filter(|entry| entry.ends_with(".wants") || entry.ends_with(".requires"));
-        wanting.map(|entry| folder.join(entry).join(name)).filter(|link| matches!(files.stat(link), Ok(Some(_)))).collect()
+        let wanting = entries
+            .iter()
+            .filter(|entry| entry.ends_with(".wants") || entry.ends_with(".requires"));
+        wanting
+            .map(|entry| folder.join(entry).join(name))
+            .filter(|link| matches!(files.stat(link), Ok(Some(_))))
+            .collect()
     }
 
     /// Returns the content of the unit's file, including one that only the plan has written.
     pub(super) fn unit_file(&mut self, name: &str) -> Option<String> {
-        let template = name.split_once('@').map(|(stem, rest)| format!("{stem}@.{}", rest.rsplit('.').next().unwrap_or("service")));
+        let template = name.split_once('@').map(|(stem, rest)| {
+            format!("{stem}@.{}", rest.rsplit('.').next().unwrap_or("service"))
+        });
         for folder in self.folders() {
             for file in std::iter::once(name).chain(template.as_deref()) {
                 if let Ok(Some(content)) = self.host.files().read(&folder.join(file)) {
@@ -61,14 +70,19 @@ impl Units<'_> {
             ],
             Scope::User | Scope::Global => &["/etc/systemd/user", "/usr/lib/systemd/user"],
         };
-        let home = (self.scope != Scope::System).then(|| self.host.expand_home("~/.config/systemd/user"));
-        home.into_iter().chain(folders.iter().map(|folder| Path::new(folder).to_path_buf())).collect()
+        let home =
+            (self.scope != Scope::System).then(|| self.host.expand_home("~/.config/systemd/user"));
+        home.into_iter()
+            .chain(folders.iter().map(|folder| Path::new(folder).to_path_buf()))
+            .collect()
     }
 }
 
 /// Returns true if a unit file declares this alias (systemd.unit(5), "[Install] section options").
 fn is_alias(text: &str, name: &str) -> bool {
-    let names = text.lines().filter_map(|line| line.trim().strip_prefix("Alias")?.trim_start().strip_prefix('='));
+    let names = text
+        .lines()
+        .filter_map(|line| line.trim().strip_prefix("Alias")?.trim_start().strip_prefix('='));
     names.flat_map(str::split_whitespace).any(|alias| alias == name)
 }
 

@@ -15,7 +15,10 @@ const PRIVATE_SOCKET: &str = "/run/systemd/private";
 const SYSTEM_BUS: &str = "/run/dbus/system_bus_socket";
 /// Links that systemd maintains while the bus is running. Without one, connecting would start the
 /// bus, or reach the bus of a container's host.
-const BUS_INVOCATION_LINKS: [&str; 2] = ["/run/systemd/units/invocation:dbus.service", "/run/systemd/units/invocation:dbus-broker.service"];
+const BUS_INVOCATION_LINKS: [&str; 2] = [
+    "/run/systemd/units/invocation:dbus.service",
+    "/run/systemd/units/invocation:dbus-broker.service",
+];
 /// The object path of the systemd manager.
 pub(super) const MANAGER: &str = "/org/freedesktop/systemd1";
 /// Long enough for systemd to respond on a busy host.
@@ -35,25 +38,41 @@ const NO_AUTO_START: u8 = 2;
 /// # Errors
 /// Fails for users other than root, and if systemd is not running.
 pub(super) fn ask(object: &str, interface: &str, names: &[&str]) -> io::Result<Unit> {
-    let has_bus = rustix::process::geteuid().is_root() && BUS_INVOCATION_LINKS.iter().any(|link| Path::new(link).is_symlink());
-    ask_at(has_bus.then_some(Path::new(SYSTEM_BUS)), Path::new(PRIVATE_SOCKET), (object, interface), names)
+    let has_bus = rustix::process::geteuid().is_root()
+        && BUS_INVOCATION_LINKS.iter().any(|link| Path::new(link).is_symlink());
+    ask_at(
+        has_bus.then_some(Path::new(SYSTEM_BUS)),
+        Path::new(PRIVATE_SOCKET),
+        (object, interface),
+        names,
+    )
 }
 
 /// Queries the system `bus` if there is one. Falls back to systemd's `private` socket unless the
 /// bus returns every property.
-fn ask_at(bus: Option<&Path>, private: &Path, (object, interface): (&str, &str), names: &[&str]) -> io::Result<Unit> {
+fn ask_at(
+    bus: Option<&Path>,
+    private: &Path,
+    (object, interface): (&str, &str),
+    names: &[&str],
+) -> io::Result<Unit> {
     let over_bus = |socket| {
         let mut bus = Bus::greet(UnixStream::connect(socket).ok()?, BUS_TIMEOUT).ok()?;
         bus.call(&hello()).ok()??;
         // An error may come from the bus itself, for example if systemd has disconnected, so it
         // does not prove that the property is missing.
-        names.iter().map(|name| Some(((*name).to_owned(), bus.property(object, interface, name).ok()??))).collect()
+        names
+            .iter()
+            .map(|name| Some(((*name).to_owned(), bus.property(object, interface, name).ok()??)))
+            .collect()
     };
     if let Some(properties) = bus.and_then(over_bus) {
         return Ok(Unit { properties });
     }
     let mut manager = Bus::greet(UnixStream::connect(private)?, PRIVATE_SOCKET_TIMEOUT)?;
-    let properties = names.iter().map(|name| Ok(((*name).to_owned(), manager.property(object, interface, name)?.unwrap_or_default())));
+    let properties = names.iter().map(|name| {
+        Ok(((*name).to_owned(), manager.property(object, interface, name)?.unwrap_or_default()))
+    });
     Ok(Unit { properties: properties.collect::<io::Result<_>>()? })
 }
 
@@ -76,14 +95,27 @@ impl Bus {
             stream.read_exact(&mut byte)?;
             said.push(byte[0]);
         }
-        if said.starts_with(b"OK") { Ok(Bus { stream }) } else { Err(io::Error::other("systemd refuses the connection")) }
+        if said.starts_with(b"OK") {
+            Ok(Bus { stream })
+        } else {
+            Err(io::Error::other("systemd refuses the connection"))
+        }
     }
 
     /// Reads a string, number, boolean or string list property, formatted as by `systemctl show`;
     /// `None` if the reply is an error.
-    fn property(&mut self, object: &str, interface: &str, name: &str) -> io::Result<Option<String>> {
-        let body = self.call(&get(object, &format!("org.freedesktop.systemd1.{interface}"), name))?;
-        body.map(|body| text(&body).ok_or_else(|| io::Error::other("systemd's answer cannot be read"))).transpose()
+    fn property(
+        &mut self,
+        object: &str,
+        interface: &str,
+        name: &str,
+    ) -> io::Result<Option<String>> {
+        let body =
+            self.call(&get(object, &format!("org.freedesktop.systemd1.{interface}"), name))?;
+        body.map(|body| {
+            text(&body).ok_or_else(|| io::Error::other("systemd's answer cannot be read"))
+        })
+        .transpose()
     }
 
     /// Sends a method call and returns the body of its reply; `None` for an error.
@@ -92,7 +124,9 @@ impl Bus {
         loop {
             let mut head = [0; 16];
             self.stream.read_exact(&mut head)?;
-            let number = |at: usize| u32::from_le_bytes([head[at], head[at + 1], head[at + 2], head[at + 3]]) as usize;
+            let number = |at: usize| {
+                u32::from_le_bytes([head[at], head[at + 1], head[at + 2], head[at + 3]]) as usize
+            };
             let (body, fields) = (number(4), number(12).next_multiple_of(8));
             if head[0] != b'l' || body + fields > MAX_MESSAGE_BYTES {
                 return Err(io::Error::other("systemd's answer cannot be read"));
@@ -126,14 +160,30 @@ fn hello() -> Vec<u8> {
 
 /// Encodes the call of `Properties.Get` for one property.
 fn get(object: &str, interface: &str, name: &str) -> Vec<u8> {
-    call("org.freedesktop.systemd1", object, ("org.freedesktop.DBus.Properties", "Get"), &[interface, name])
+    call(
+        "org.freedesktop.systemd1",
+        object,
+        ("org.freedesktop.DBus.Properties", "Get"),
+        &[interface, name],
+    )
 }
 
 /// Encodes a method call with string arguments.
-fn call(destination: &str, object: &str, (interface, method): (&str, &str), arguments: &[&str]) -> Vec<u8> {
+fn call(
+    destination: &str,
+    object: &str,
+    (interface, method): (&str, &str),
+    arguments: &[&str],
+) -> Vec<u8> {
     let mut fields = Vec::new();
     let kinds = "s".repeat(arguments.len());
-    for (code, kind, value) in [(1, "o", object), (2, "s", interface), (3, "s", method), (6, "s", destination), (8, "g", &kinds)] {
+    for (code, kind, value) in [
+        (1, "o", object),
+        (2, "s", interface),
+        (3, "s", method),
+        (6, "s", destination),
+        (8, "g", &kinds),
+    ] {
         pad(&mut fields, 8);
         fields.push(code);
         signature(&mut fields, kind);
@@ -170,8 +220,8 @@ fn string(bytes: &mut Vec<u8>, text: &str) {
     bytes.push(0);
 }
 
-/// Decodes the variant in a D-Bus reply as `systemctl show` would print it. Returns `None` unless it is a string, boolean, `u64` or string
-/// array.
+/// Decodes the variant in a D-Bus reply as `systemctl show` would print it. Returns `None` unless
+/// it is a string, boolean, `u64` or string array.
 fn text(body: &[u8]) -> Option<String> {
     let length = usize::from(*body.first()?);
     let kind = body.get(1..1 + length)?;
@@ -253,8 +303,17 @@ mod tests {
         string(&mut list, "/a");
         string(&mut list, "/run/b");
         let number = [[1, b't', 0, 0, 0, 0, 0, 0], 7u64.to_le_bytes()].concat();
-        let systemd = serve(&private, vec![word("active"), (RETURN, number), (ERROR, vec![]), (RETURN, list)]);
-        let told = ask_at(None, &private, (&unit("a.service"), "Unit"), &["ActiveState", "Number", "None", "List"]).unwrap();
+        let systemd = serve(
+            &private,
+            vec![word("active"), (RETURN, number), (ERROR, vec![]), (RETURN, list)],
+        );
+        let told = ask_at(
+            None,
+            &private,
+            (&unit("a.service"), "Unit"),
+            &["ActiveState", "Number", "None", "List"],
+        )
+        .unwrap();
         assert_eq!(told.properties.values().collect::<Vec<_>>(), ["active", "7", "", "/a /run/b"]);
         systemd.join().unwrap();
     }
@@ -277,7 +336,10 @@ mod tests {
 
     #[test]
     fn names_of_units_are_escaped() {
-        assert_eq!(unit("getty@tty1.service"), "/org/freedesktop/systemd1/unit/getty_40tty1_2eservice");
+        assert_eq!(
+            unit("getty@tty1.service"),
+            "/org/freedesktop/systemd1/unit/getty_40tty1_2eservice"
+        );
         assert_eq!(unit("3proxy.service"), "/org/freedesktop/systemd1/unit/_33proxy_2eservice");
     }
 

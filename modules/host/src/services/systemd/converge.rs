@@ -3,16 +3,23 @@
 use super::*;
 use crate::files::FileKind;
 
-/// The overlay's kind for whether a plan has enabled or disabled a unit. A mask hides that in the unit's state.
+/// The overlay's kind for whether a plan has enabled or disabled a unit. A mask hides that in the
+/// unit's state.
 const ENABLED_BY_PLAN: &str = "unit links";
 
 impl Units<'_> {
-    /// Records the planned changes of a unit that does not exist yet but that an earlier task may install. Its prior state is unknown,
-    /// except where this plan has set it.
-    pub(super) fn foresee(&mut self, name: &str, mut unit: Unit, desired: &DesiredUnit) -> Converged {
+    /// Records the planned changes of a unit that does not exist yet but that an earlier task may
+    /// install. Its prior state is unknown, except where this plan has set it.
+    pub(super) fn foresee(
+        &mut self,
+        name: &str,
+        mut unit: Unit,
+        desired: &DesiredUnit,
+    ) -> Converged {
         let by = unit.property(BROUGHT_BY).to_string();
         let unknown = || Value::unknown(format!("the unit {name} may be brought by {by}"));
-        let known = |property: &str| Some(unit.property(property)).filter(|value| !value.is_empty());
+        let known =
+            |property: &str| Some(unit.property(property)).filter(|value| !value.is_empty());
         let masked = known("UnitFileState").map(|state| state.starts_with("masked"));
         let enabled = known("UnitFileState").map(|state| state == "enabled");
         let active = known("ActiveState");
@@ -20,10 +27,15 @@ impl Units<'_> {
             None => (false, ""),
             Some(Run::Started) => (active != Some("active"), "started"),
             Some(Run::Stopped) => (active != Some("inactive"), "stopped"),
-            Some(Run::Restarted) => (true, if active == Some("inactive") { "started" } else { "restarted" }),
-            Some(Run::Reloaded) => (true, if active == Some("inactive") { "started" } else { "reloaded" }),
+            Some(Run::Restarted) => {
+                (true, if active == Some("inactive") { "started" } else { "restarted" })
+            }
+            Some(Run::Reloaded) => {
+                (true, if active == Some("inactive") { "started" } else { "reloaded" })
+            }
         };
-        let differs = |now: Option<bool>, wanted: Option<bool>| wanted.filter(|wanted| now != Some(*wanted));
+        let differs =
+            |now: Option<bool>, wanted: Option<bool>| wanted.filter(|wanted| now != Some(*wanted));
         let flag = |now: Option<bool>| now.map_or_else(unknown, Value::Bool);
         let mut changes = Vec::new();
         if let Some(wanted) = differs(masked, desired.masked) {
@@ -43,7 +55,9 @@ impl Units<'_> {
         let mut properties = Vec::new();
         match (desired.masked, desired.enabled) {
             (Some(true), _) => properties.push(("UnitFileState", "masked")),
-            (_, Some(enabled)) => properties.push(("UnitFileState", if enabled { "enabled" } else { "disabled" })),
+            (_, Some(enabled)) => {
+                properties.push(("UnitFileState", if enabled { "enabled" } else { "disabled" }))
+            }
             _ => {}
         }
         match desired.run {
@@ -59,31 +73,47 @@ impl Units<'_> {
             let change = Change::new(Action::Update, KIND, name).field(field, before, after);
             self.host.record(Change { brought_by: is_open.then(|| by.clone()), ..change });
         }
-        unit.properties.extend(properties.into_iter().map(|(name, value)| (name.to_string(), value.to_string())));
+        unit.properties.extend(
+            properties.into_iter().map(|(name, value)| (name.to_string(), value.to_string())),
+        );
         self.remember(name, &unit);
         Converged { found: Unit::default(), unit }
     }
 
     /// Masks or unmasks a unit as desired, and updates `unit`.
-    pub(super) fn mask(&mut self, name: &str, unit: &mut Unit, desired: &DesiredUnit) -> Result<(), ModuleError> {
+    pub(super) fn mask(
+        &mut self,
+        name: &str,
+        unit: &mut Unit,
+        desired: &DesiredUnit,
+    ) -> Result<(), ModuleError> {
         let Some(masked) = desired.masked.filter(|m| *m != unit.masked()) else { return Ok(()) };
         if masked && self.scope == Scope::System {
             // A mask is a link at this file's path.
             let own = Path::new("/etc/systemd/system").join(name);
             if self.host.files().stat(&own)?.is_some_and(|stat| stat.kind == FileKind::File) {
-                let failure =
-                    Failure::new(format!("Failed to mask {name}: its own file {} stands in the place of the mask", own.display()));
-                return Err(failure.hint("remove that file first, or stop and disable the unit").into());
+                let failure = Failure::new(format!(
+                    "Failed to mask {name}: its own file {} stands in the place of the mask",
+                    own.display()
+                ));
+                return Err(failure
+                    .hint("remove that file first, or stop and disable the unit")
+                    .into());
             }
         }
         let verb = if masked { "mask" } else { "unmask" };
         // An alias in `/etc` is a link at the mask's path, which only `--force` replaces.
-        let words: &[&str] = if desired.force && masked { &[verb, "--force", name] } else { &[verb, name] };
+        let words: &[&str] =
+            if desired.force && masked { &[verb, "--force", name] } else { &[verb, name] };
         let change = Change::new(Action::Update, KIND, name).field("masked", !masked, masked);
         self.host.approve([&change])?;
         self.act(words, &format!("cannot {verb} {name}"))?;
         self.host.record_unchecked(change);
-        let state = if masked { ("masked", "masked") } else { ("loaded", if self.is_linked(name) { "enabled" } else { "disabled" }) };
+        let state = if masked {
+            ("masked", "masked")
+        } else {
+            ("loaded", if self.is_linked(name) { "enabled" } else { "disabled" })
+        };
         self.settle(name, unit, &[("LoadState", state.0), ("UnitFileState", state.1)])?;
         if unit.masked() != masked {
             return Err(did_not_converge(name, "masked", masked));
@@ -94,8 +124,14 @@ impl Units<'_> {
     /// Stops a unit that has no unit file and removes the links that enable it, as desired. Fails
     /// as not found if it is to be started or enabled, or if nothing is left of it and it is not in
     /// the ledger.
-    pub(super) fn take_away(&mut self, name: &str, mut unit: Unit, desired: &DesiredUnit) -> Result<Converged, ModuleError> {
-        let only_takes = matches!(desired.run, None | Some(Run::Stopped)) && desired.enabled != Some(true);
+    pub(super) fn take_away(
+        &mut self,
+        name: &str,
+        mut unit: Unit,
+        desired: &DesiredUnit,
+    ) -> Result<Converged, ModuleError> {
+        let only_takes =
+            matches!(desired.run, None | Some(Run::Stopped)) && desired.enabled != Some(true);
         let links = if desired.enabled == Some(false) { self.links(name) } else { Vec::new() };
         let there = unit.stoppable() || !links.is_empty();
         // A unit that an earlier run removed is already in the desired state.
@@ -104,7 +140,10 @@ impl Units<'_> {
         }
         let found = unit.clone();
         for link in &links {
-            let gone = crate::files::Desired { entry: Some(crate::files::Entry::Absent), ..Default::default() };
+            let gone = crate::files::Desired {
+                entry: Some(crate::files::Entry::Absent),
+                ..Default::default()
+            };
             self.host.files().converge(link, &gone)?;
         }
         self.run(name, &mut unit, desired)?;
@@ -115,23 +154,37 @@ impl Units<'_> {
     }
 
     /// Fails if the unit is masked, since it can then be neither started nor enabled.
-    pub(super) fn refuse_masked(&self, verb: &str, name: &str, unit: &Unit) -> Result<(), ModuleError> {
+    pub(super) fn refuse_masked(
+        &self,
+        verb: &str,
+        name: &str,
+        unit: &Unit,
+    ) -> Result<(), ModuleError> {
         if !unit.masked() {
             return Ok(());
         }
-        let failure = Failure::new(format!("Unable to {verb} service {name}: the unit is masked, so that nothing may start it"));
+        let failure = Failure::new(format!(
+            "Unable to {verb} service {name}: the unit is masked, so that nothing may start it"
+        ));
         Err(failure.hint("`masked: false` lets it be started again").into())
     }
 
     /// Enables or disables a unit as desired, and updates `unit`.
-    pub(super) fn enable(&mut self, name: &str, unit: &mut Unit, desired: &DesiredUnit) -> Result<(), ModuleError> {
+    pub(super) fn enable(
+        &mut self,
+        name: &str,
+        unit: &mut Unit,
+        desired: &DesiredUnit,
+    ) -> Result<(), ModuleError> {
         let Some(enabled) = desired.enabled else { return Ok(()) };
         if !enabled && unit.masked() {
             return self.disable_masked(name);
         }
         let before = match (unit.property("UnitFileState"), self.scope) {
             // Only `is-enabled` reports the state of sysvinit scripts and global units.
-            ("generated" | "", _) | (_, Scope::Global) if self.host.remembered(KIND, &self.key(name)).is_none() => {
+            ("generated" | "", _) | (_, Scope::Global)
+                if self.host.remembered(KIND, &self.key(name)).is_none() =>
+            {
                 Some(self.systemctl(&["is-enabled", name])?.success())
             }
             ("indirect", _) => Some(self.companions_enabled(name)?),
@@ -144,17 +197,25 @@ impl Units<'_> {
         if enabled {
             self.refuse_masked(verb, name, unit)?;
         }
-        let words: &[&str] = if desired.force && enabled { &[verb, "--force", name] } else { &[verb, name] };
+        let words: &[&str] =
+            if desired.force && enabled { &[verb, "--force", name] } else { &[verb, name] };
         let change = Change::new(Action::Update, KIND, name).field("enabled", !enabled, enabled);
         self.host.approve([&change])?;
         self.act(words, &format!("cannot {verb} {name}"))?;
         self.host.record_unchecked(change);
         self.predict_links(name, enabled);
-        self.settle(name, unit, &[("UnitFileState", if enabled { "enabled" } else { "disabled" })])?;
-        if unit.property("UnitFileState") == "indirect" && self.companions_enabled(name)? != enabled {
+        self.settle(
+            name,
+            unit,
+            &[("UnitFileState", if enabled { "enabled" } else { "disabled" })],
+        )?;
+        if unit.property("UnitFileState") == "indirect" && self.companions_enabled(name)? != enabled
+        {
             return Err(did_not_converge(name, "enabled", enabled));
         }
-        if self.scope != Scope::Global && unit.property("UnitFileState") == if enabled { "disabled" } else { "enabled" } {
+        if self.scope != Scope::Global
+            && unit.property("UnitFileState") == if enabled { "disabled" } else { "enabled" }
+        {
             return Err(did_not_converge(name, "enabled", enabled));
         }
         Ok(())
@@ -167,12 +228,15 @@ impl Units<'_> {
         }
         self.host.record(Change::new(Action::Update, KIND, name).field("enabled", true, false));
         let links = self.links(name).into_iter().map(|link| link.to_string_lossy().into_owned());
-        self.host.carry_out_quietly(&[Command::new(["rm", "-f", "--"].map(String::from).into_iter().chain(links))])?;
+        self.host.carry_out_quietly(&[Command::new(
+            ["rm", "-f", "--"].map(String::from).into_iter().chain(links),
+        )])?;
         self.predict_links(name, false);
         if self.scope == Scope::Global { Ok(()) } else { self.read_anew() }
     }
 
-    /// Returns true if another unit wants or requires this one by a link, or will after the earlier tasks of a plan.
+    /// Returns true if another unit wants or requires this one by a link, or will after the earlier
+    /// tasks of a plan.
     fn is_linked(&mut self, name: &str) -> bool {
         match self.host.remembered(ENABLED_BY_PLAN, &self.key(name)) {
             Some(enabled) => enabled == Value::Bool(true),
@@ -189,7 +253,11 @@ impl Units<'_> {
     /// none, it is enabled through a link of another name.
     fn companions_enabled(&mut self, name: &str) -> Result<bool, ModuleError> {
         let text = self.unit_file(name).unwrap_or_default();
-        let also: Vec<&str> = text.lines().filter_map(|l| l.trim().strip_prefix("Also=")).flat_map(str::split_whitespace).collect();
+        let also: Vec<&str> = text
+            .lines()
+            .filter_map(|l| l.trim().strip_prefix("Also="))
+            .flat_map(str::split_whitespace)
+            .collect();
         let mut any = also.is_empty();
         for unit in also {
             let said = self.systemctl(&["is-enabled", unit])?;
@@ -203,9 +271,21 @@ impl Units<'_> {
     }
 
     /// Starts, stops, restarts or reloads a unit as desired, and updates `unit`.
-    pub(super) fn run(&mut self, name: &str, unit: &mut Unit, desired: &DesiredUnit) -> Result<(), ModuleError> {
-        let Some(run) = desired.run.filter(|_| unit.property("ActiveState") != "unknown") else { return Ok(()) };
-        let before = if unit.property("ActiveState").is_empty() { "inactive" } else { unit.property("ActiveState") }.to_string();
+    pub(super) fn run(
+        &mut self,
+        name: &str,
+        unit: &mut Unit,
+        desired: &DesiredUnit,
+    ) -> Result<(), ModuleError> {
+        let Some(run) = desired.run.filter(|_| unit.property("ActiveState") != "unknown") else {
+            return Ok(());
+        };
+        let before = if unit.property("ActiveState").is_empty() {
+            "inactive"
+        } else {
+            unit.property("ActiveState")
+        }
+        .to_string();
         let (verb, after) = match run {
             Run::Started if unit.running() => return Ok(()),
             Run::Stopped if !unit.stoppable() => return Ok(()),
@@ -217,8 +297,13 @@ impl Units<'_> {
         if run != Run::Stopped {
             self.refuse_masked(verb, name, unit)?;
         }
-        self.host.record(Change::new(Action::Update, KIND, name).field("state", before.as_str(), after));
-        let words: &[&str] = if desired.no_block { &[verb, "--no-block", name] } else { &[verb, name] };
+        self.host.record(Change::new(Action::Update, KIND, name).field(
+            "state",
+            before.as_str(),
+            after,
+        ));
+        let words: &[&str] =
+            if desired.no_block { &[verb, "--no-block", name] } else { &[verb, name] };
         let output = self.systemctl_perform(words)?;
         if let Some(output) = output.filter(|o| !o.success()) {
             return Err(self.could_not(verb, name, &output));
@@ -233,15 +318,23 @@ impl Units<'_> {
                 &[("ActiveState", "active"), ("SubState", "running")]
             },
         )?;
-        if self.host.is_live() && !desired.no_block && (if stopped { unit.stoppable() } else { unit.failed() }) {
+        if self.host.is_live()
+            && !desired.no_block
+            && (if stopped { unit.stoppable() } else { unit.failed() })
+        {
             return Err(self.could_not(verb, name, &Output { code: 0, ..Output::default() }));
         }
         Ok(())
     }
 
-    /// Updates `unit` after an action: an apply reads its state again, a plan sets the `expected` properties and stores them in the
-    /// overlay.
-    pub(super) fn settle(&mut self, name: &str, unit: &mut Unit, expected: &[(&str, &str)]) -> Result<(), ModuleError> {
+    /// Updates `unit` after an action: an apply reads its state again, a plan sets the `expected`
+    /// properties and stores them in the overlay.
+    pub(super) fn settle(
+        &mut self,
+        name: &str,
+        unit: &mut Unit,
+        expected: &[(&str, &str)],
+    ) -> Result<(), ModuleError> {
         if self.host.is_live() {
             *unit = if self.offline()? { self.by_files(name)? } else { self.show(name)? };
         } else {
@@ -254,22 +347,32 @@ impl Units<'_> {
     }
 }
 
-/// Returns a placeholder for a unit of unknown state that the earlier planned action `by` may install.
+/// Returns a placeholder for a unit of unknown state that the earlier planned action `by` may
+/// install.
 pub(super) fn awaited(by: String) -> Unit {
-    Unit { properties: [("LoadState".to_string(), "loaded".to_string()), (BROUGHT_BY.to_string(), by)].into_iter().collect() }
+    Unit {
+        properties: [("LoadState".to_string(), "loaded".to_string()), (BROUGHT_BY.to_string(), by)]
+            .into_iter()
+            .collect(),
+    }
 }
 
-/// Predicts the state of a unit whose file, with this `content`, only the plan has written. `linked`: another unit wants or requires it by
-/// a link.
+/// Predicts the state of a unit whose file, with this `content`, only the plan has written.
+/// `linked`: another unit wants or requires it by a link.
 pub(super) fn predicted(content: &str, linked: bool) -> Unit {
     let enabled = match content.lines().any(|l| l.trim() == "[Install]") {
         _ if linked => "enabled",
         true => "disabled",
         false => "static",
     };
-    Unit::parse(&format!("LoadState=loaded\nActiveState=inactive\nSubState=dead\nUnitFileState={enabled}"))
+    Unit::parse(&format!(
+        "LoadState=loaded\nActiveState=inactive\nSubState=dead\nUnitFileState={enabled}"
+    ))
 }
 
 fn did_not_converge(name: &str, what: &str, wanted: bool) -> ModuleError {
-    ModuleError::failed(format!("{name} did not converge: `{what}` is still {}, though systemctl reported no error", !wanted))
+    ModuleError::failed(format!(
+        "{name} did not converge: `{what}` is still {}, though systemctl reported no error",
+        !wanted
+    ))
 }

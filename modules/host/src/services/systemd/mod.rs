@@ -93,7 +93,10 @@ impl Units<'_> {
             return Ok(false);
         }
         if let Some(said) = self.host.variable("SYSTEMD_OFFLINE") {
-            return Ok(matches!(said.to_ascii_lowercase().as_str(), "1" | "yes" | "y" | "true" | "t" | "on"));
+            return Ok(matches!(
+                said.to_ascii_lowercase().as_str(),
+                "1" | "yes" | "y" | "true" | "t" | "on"
+            ));
         }
         if self.host.runs_systemd() {
             return Ok(false);
@@ -136,9 +139,11 @@ impl Units<'_> {
         }
     }
 
-    /// In a plan, marks an inactive unit's running state as unknown if an earlier planned package of a similar name may start it.
+    /// In a plan, marks an inactive unit's running state as unknown if an earlier planned package
+    /// of a similar name may start it.
     fn mark_possibly_started(&mut self, name: &str, mut unit: Unit) -> Unit {
-        let may_start = !unit.running() && matches!(unit.property("UnitFileState"), "enabled" | "disabled");
+        let may_start =
+            !unit.running() && matches!(unit.property("UnitFileState"), "enabled" | "disabled");
         if may_start && !self.host.is_live() && self.scope == Scope::System {
             let by = self.host.overlay().package_with(HostObject::Unit(name)).map(str::to_owned);
             if let Some(by) = by {
@@ -151,8 +156,11 @@ impl Units<'_> {
 
     /// In a plan, marks a unit's state as unknown if an earlier task may change it.
     fn mark_possibly_changed(&mut self, name: &str, mut unit: Unit) -> Unit {
-        let is_predicted = !self.host.is_live() && self.scope == Scope::System && alias_target(name, &unit).is_none();
-        if let Some(by) = self.host.overlay().possible_change_of_unit(name).filter(|_| is_predicted) {
+        let is_predicted = !self.host.is_live()
+            && self.scope == Scope::System
+            && alias_target(name, &unit).is_none();
+        if let Some(by) = self.host.overlay().possible_change_of_unit(name).filter(|_| is_predicted)
+        {
             unit.properties.shift_remove("ActiveState");
             unit.properties.shift_remove("UnitFileState");
             unit.properties.insert(BROUGHT_BY.into(), by);
@@ -165,13 +173,19 @@ impl Units<'_> {
     /// result is unused, or if the query fails.
     fn read_basic_state(&mut self, name: &str) -> Result<Option<Unit>, ModuleError> {
         // A plan stores all of a unit's properties.
-        if !self.host.unseen || !self.host.is_live() || self.scope != Scope::System || self.offline()? {
+        if !self.host.unseen
+            || !self.host.is_live()
+            || self.scope != Scope::System
+            || self.offline()?
+        {
             return Ok(None);
         }
-        Ok(bus::ask(&bus::unit(name), "Unit", &["Id", "LoadState", "ActiveState", "UnitFileState"]).ok())
+        Ok(bus::ask(&bus::unit(name), "Unit", &["Id", "LoadState", "ActiveState", "UnitFileState"])
+            .ok())
     }
 
-    /// Determines a unit's state from its files alone, for when no manager runs; its `ActiveState` is `unknown`.
+    /// Determines a unit's state from its files alone, for when no manager runs; its `ActiveState`
+    /// is `unknown`.
     fn by_files(&mut self, name: &str) -> Result<Unit, ModuleError> {
         let said = self.systemctl(&["is-enabled", name])?;
         let state = said.text().trim().lines().last().unwrap_or_default().to_string();
@@ -182,7 +196,11 @@ impl Units<'_> {
 
     /// Converges a unit to the desired state, and records the differences and any restart or reload
     /// as changes.
-    pub fn converge(&mut self, name: &str, desired: &DesiredUnit) -> Result<Converged, ModuleError> {
+    pub fn converge(
+        &mut self,
+        name: &str,
+        desired: &DesiredUnit,
+    ) -> Result<Converged, ModuleError> {
         let mut unit = match self.read_basic_state(name)? {
             Some(unit) => unit,
             None => self.observe(name)?,
@@ -205,7 +223,11 @@ impl Units<'_> {
             return self.take_away(name, unit, desired);
         }
         let found = unit.clone();
-        if desired.masked == Some(true) && desired.enabled == Some(false) && unit.exists() && !unit.masked() {
+        if desired.masked == Some(true)
+            && desired.enabled == Some(false)
+            && unit.exists()
+            && !unit.masked()
+        {
             // systemctl does not disable a masked unit.
             self.enable(name, &mut unit, desired)?;
         }
@@ -219,20 +241,36 @@ impl Units<'_> {
         Ok(Converged { found, unit })
     }
 
-    /// Converges a unit through its alias. Enabling creates and removes aliases, so the target is enabled and started by its own name. A
-    /// mask applies to the name that the task gives: masking `ctrl-alt-del.target` must not mask `reboot.target`.
-    fn converge_alias(&mut self, alias: &str, target: &str, found: Unit, desired: &DesiredUnit) -> Result<Converged, ModuleError> {
+    /// Converges a unit through its alias. Enabling creates and removes aliases, so the target is
+    /// enabled and started by its own name. A mask applies to the name that the task gives: masking
+    /// `ctrl-alt-del.target` must not mask `reboot.target`.
+    fn converge_alias(
+        &mut self,
+        alias: &str,
+        target: &str,
+        found: Unit,
+        desired: &DesiredUnit,
+    ) -> Result<Converged, ModuleError> {
         self.host.note_alias(alias, target);
         if desired.masked != Some(true) || found.masked() {
             return self.converge(target, &DesiredUnit { masked: None, ..desired.clone() });
         }
-        // Once masked, the alias no longer leads to the target, so the target is stopped and disabled first.
-        let (stop, disable) = (desired.run.filter(|run| *run == Run::Stopped), desired.enabled.filter(|enabled| !enabled));
+        // Once masked, the alias no longer leads to the target, so the target is stopped and
+        // disabled first.
+        let (stop, disable) = (
+            desired.run.filter(|run| *run == Run::Stopped),
+            desired.enabled.filter(|enabled| !enabled),
+        );
         if stop.is_some() || disable.is_some() {
-            self.converge(target, &DesiredUnit { run: stop, enabled: disable, masked: None, ..desired.clone() })?;
+            self.converge(
+                target,
+                &DesiredUnit { run: stop, enabled: disable, masked: None, ..desired.clone() },
+            )?;
         }
         self.host.declare(KIND, alias, false);
-        let mut unit = Unit::parse(&format!("Id={alias}\nLoadState=loaded\nActiveState=inactive\nSubState=dead"));
+        let mut unit = Unit::parse(&format!(
+            "Id={alias}\nLoadState=loaded\nActiveState=inactive\nSubState=dead"
+        ));
         self.mask(alias, &mut unit, desired)?;
         self.enable(alias, &mut unit, desired)?;
         self.run(alias, &mut unit, desired)?;
@@ -244,7 +282,8 @@ impl Units<'_> {
         self.act(&["daemon-reexec"], "cannot execute the manager anew")
     }
 
-    /// Runs `daemon-reload` and `reset-failed` for a unit whose file was removed; a plan records the unit as not found.
+    /// Runs `daemon-reload` and `reset-failed` for a unit whose file was removed; a plan records
+    /// the unit as not found.
     pub fn forget(&mut self, name: &str) -> Result<(), ModuleError> {
         self.read_anew()?;
         self.systemctl_perform(&["reset-failed", name])?;
@@ -255,13 +294,18 @@ impl Units<'_> {
 
     /// Returns the first of `files` that changed after the unit was started, searching directories
     /// recursively. `None` if there is none or the unit is not running.
-    pub fn newer_than_start(&mut self, unit: &Unit, files: &[PathBuf]) -> Result<Option<PathBuf>, ModuleError> {
+    pub fn newer_than_start(
+        &mut self,
+        unit: &Unit,
+        files: &[PathBuf],
+    ) -> Result<Option<PathBuf>, ModuleError> {
         let Some(started) = unit.started_at().filter(|_| unit.running()) else { return Ok(None) };
         let clock = |id| {
             let t = rustix::time::clock_gettime(id);
             t.tv_sec as f64 + t.tv_nsec as f64 / 1e9
         };
-        let (now, uptime) = (clock(rustix::time::ClockId::Realtime), clock(rustix::time::ClockId::Monotonic));
+        let (now, uptime) =
+            (clock(rustix::time::ClockId::Realtime), clock(rustix::time::ClockId::Monotonic));
         let started = now - uptime + started as f64 / 1e6;
         for file in files {
             if self.changed_between(file, started, now, 0)? {
@@ -271,12 +315,22 @@ impl Units<'_> {
         Ok(None)
     }
 
-    /// Returns true if the ctime of a path, or of anything below it, lies between two Unix times, or if this plan writes it.
-    fn changed_between(&mut self, path: &Path, from: f64, to: f64, depth: u32) -> Result<bool, ModuleError> {
+    /// Returns true if the ctime of a path, or of anything below it, lies between two Unix times,
+    /// or if this plan writes it.
+    fn changed_between(
+        &mut self,
+        path: &Path,
+        from: f64,
+        to: f64,
+        depth: u32,
+    ) -> Result<bool, ModuleError> {
         if !self.host.is_live() && matches!(self.host.overlay().nodes.get(path), Some(Some(_))) {
             return Ok(true);
         }
-        for stat in [self.host.files().stat(path)?, self.host.files().stat_followed(path)?].into_iter().flatten() {
+        for stat in [self.host.files().stat(path)?, self.host.files().stat_followed(path)?]
+            .into_iter()
+            .flatten()
+        {
             // A time in the future means that the clock was set back, not that the file is new.
             if (from..=to).contains(&stat.times.2) {
                 return Ok(true);
@@ -301,7 +355,8 @@ impl Units<'_> {
         }
     }
 
-    /// Returns the unit's key in the overlay: its name, prefixed with the scope unless that is the system.
+    /// Returns the unit's key in the overlay: its name, prefixed with the scope unless that is the
+    /// system.
     fn key(&self, name: &str) -> String {
         match self.scope {
             Scope::System => name.to_string(),
@@ -320,38 +375,77 @@ impl Units<'_> {
         }
         let said = output.errors();
         let failure = Failure::new(format!("systemctl cannot tell about {name}: {}", said.trim()));
-        Err(match said.contains("not been booted with systemd") || said.contains("Failed to connect to bus") {
-            true if self.scope == Scope::User => failure.hint("is the user logged in, or `loginctl enable-linger` set for it?").into(),
-            true => failure.hint("systemd does not run this host; use the module `service`").into(),
-            false => failure.into(),
-        })
+        Err(
+            match said.contains("not been booted with systemd")
+                || said.contains("Failed to connect to bus")
+            {
+                true if self.scope == Scope::User => failure
+                    .hint("is the user logged in, or `loginctl enable-linger` set for it?")
+                    .into(),
+                true => {
+                    failure.hint("systemd does not run this host; use the module `service`").into()
+                }
+                false => failure.into(),
+            },
+        )
     }
 
     fn not_found(&mut self, name: &str) -> ModuleError {
         let stem = name.strip_suffix(".service").unwrap_or(name);
-        let listed = self.systemctl(&["list-unit-files", "--no-legend", "--no-pager"]).map(|o| o.text()).unwrap_or_default();
+        let listed = self
+            .systemctl(&["list-unit-files", "--no-legend", "--no-pager"])
+            .map(|o| o.text())
+            .unwrap_or_default();
         let names: Vec<&str> = listed.lines().filter_map(|l| l.split_whitespace().next()).collect();
-        let near = protocol::arguments::nearest(stem, names.iter().filter_map(|n| n.strip_suffix(".service")));
-        let failure = Failure::new(format!("Could not find the requested service {stem}: systemd knows no unit {name}"));
-        failure.hint(near.map_or("is its package installed?".to_string(), |n| format!("did you mean `{n}`?"))).into()
+        let near = protocol::arguments::nearest(
+            stem,
+            names.iter().filter_map(|n| n.strip_suffix(".service")),
+        );
+        let failure = Failure::new(format!(
+            "Could not find the requested service {stem}: systemd knows no unit {name}"
+        ));
+        failure
+            .hint(near.map_or("is its package installed?".to_string(), |n| {
+                format!("did you mean `{n}`?")
+            }))
+            .into()
     }
 
-    /// Builds the error for a failed start, stop, restart or reload, with the unit's state and its last log lines.
+    /// Builds the error for a failed start, stop, restart or reload, with the unit's state and its
+    /// last log lines.
     fn could_not(&mut self, verb: &str, name: &str, output: &Output) -> ModuleError {
         let said = output.errors();
         let scope = if self.scope == Scope::User { "--user" } else { "--system" };
-        let log = Command::new(["journalctl", scope, "--no-pager", "-q", "-o", "cat", "-n", "8", "-u", name]);
+        let log = Command::new([
+            "journalctl",
+            scope,
+            "--no-pager",
+            "-q",
+            "-o",
+            "cat",
+            "-n",
+            "8",
+            "-u",
+            name,
+        ]);
         let log = self.host.query(&log).map(|o| o.text()).unwrap_or_default();
-        let state = self.show(name).map(|u| format!("{} ({})", u.property("ActiveState"), u.property("Result"))).unwrap_or_default();
+        let state = self
+            .show(name)
+            .map(|u| format!("{} ({})", u.property("ActiveState"), u.property("Result")))
+            .unwrap_or_default();
         let mut message = format!("Unable to {verb} service {name}: it is {state}");
         for text in [said.trim(), log.trim()].iter().filter(|t| !t.is_empty()) {
             message.push('\n');
             message.push_str(text);
         }
-        Failure::new(message).hint(format!("see `journalctl -u {name}` on the host")).with("rc", output.code).into()
+        Failure::new(message)
+            .hint(format!("see `journalctl -u {name}` on the host"))
+            .with("rc", output.code)
+            .into()
     }
 
-    /// Runs a changing `systemctl` command, except in a plan, and fails with the message `doing` if it does not succeed.
+    /// Runs a changing `systemctl` command, except in a plan, and fails with the message `doing` if
+    /// it does not succeed.
     fn act(&mut self, words: &[&str], doing: &str) -> Result<(), ModuleError> {
         match self.systemctl_perform(words)? {
             Some(output) => output.require(doing).map(|_| ()),
@@ -365,9 +459,12 @@ impl Units<'_> {
         self.host.query(&command)
     }
 
-    /// Runs a changing `systemctl` command and returns its output, whatever the exit code; `None` in a plan.
+    /// Runs a changing `systemctl` command and returns its output, whatever the exit code; `None`
+    /// in a plan.
     fn systemctl_perform(&mut self, words: &[&str]) -> Result<Option<Output>, ModuleError> {
-        if let Some(unit) = words.last().filter(|word| self.scope == Scope::System && !word.starts_with("daemon-")) {
+        if let Some(unit) =
+            words.last().filter(|word| self.scope == Scope::System && !word.starts_with("daemon-"))
+        {
             self.host.needs_unit_privileges(unit);
         }
         let command = self.command(words);
@@ -383,7 +480,8 @@ impl Units<'_> {
         let (verb, rest) = words.split_first().map_or(("", words), |(v, r)| (*v, r));
         let mut command = Command::new(["systemctl"].iter().chain(scope).copied());
         command.argv.push(verb.to_string());
-        let (options, names): (Vec<&str>, Vec<&str>) = rest.iter().partition(|w| w.starts_with("--"));
+        let (options, names): (Vec<&str>, Vec<&str>) =
+            rest.iter().partition(|w| w.starts_with("--"));
         command.argv.extend(options.iter().map(|w| w.to_string()));
         if !names.is_empty() {
             command.argv.push("--".into());
@@ -406,7 +504,8 @@ fn alias_target(name: &str, unit: &Unit) -> Option<String> {
 }
 
 fn from_value(state: &Value) -> Unit {
-    let properties = state.as_map().into_iter().flatten().map(|(k, v)| (k.to_string(), v.to_string())).collect();
+    let properties =
+        state.as_map().into_iter().flatten().map(|(k, v)| (k.to_string(), v.to_string())).collect();
     Unit { properties }
 }
 

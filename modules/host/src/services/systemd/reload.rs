@@ -34,7 +34,8 @@ const GENERATED_PATHS: [&str; 2] = ["/run/systemd/generator", "/run/systemd/tran
 /// Checking more entries than this takes as long as a reload.
 const MAX_ENTRIES: usize = 20_000;
 /// The manager properties to query. The first two are used for facts.
-const MANAGER_PROPERTIES: [&str; 5] = ["Version", "Features", "UnitsLoadTimestamp", "UnitsLoadTimestampMonotonic", "UnitPath"];
+const MANAGER_PROPERTIES: [&str; 5] =
+    ["Version", "Features", "UnitsLoadTimestamp", "UnitsLoadTimestampMonotonic", "UnitPath"];
 /// The resolution of file timestamps in seconds: one tick of the kernel's clock.
 const TICK_SECS: f64 = 0.012;
 
@@ -43,8 +44,8 @@ const TICK_SECS: f64 = 0.012;
 struct Manager(Option<Unit>);
 
 impl Units<'_> {
-    /// Runs `daemon-reload`, unless nothing that systemd reads has changed since the last one. No change is recorded, as the host's state
-    /// stays the same.
+    /// Runs `daemon-reload`, unless nothing that systemd reads has changed since the last one. No
+    /// change is recorded, as the host's state stays the same.
     pub fn reload_manager(&mut self) -> Result<(), ModuleError> {
         if self.is_up_to_date()? { Ok(()) } else { self.read_anew() }
     }
@@ -55,13 +56,20 @@ impl Units<'_> {
     /// Enabling normally ends with its own reload, so this avoids reloading twice. The reload
     /// starts one tick after the links are created, so that the next check sees them as already
     /// loaded.
-    pub fn reload_manager_for(&mut self, name: &str, desired: &DesiredUnit) -> Result<(), ModuleError> {
+    pub fn reload_manager_for(
+        &mut self,
+        name: &str,
+        desired: &DesiredUnit,
+    ) -> Result<(), ModuleError> {
         if self.is_up_to_date()? {
             return Ok(());
         }
         let plainly = desired.enabled == Some(true) && desired.masked.is_none() && !desired.force;
         // `is-enabled` reads the files, not the manager's loaded state.
-        if self.host.is_live() && plainly && self.systemctl(&["is-enabled", name])?.text().trim() == "disabled" {
+        if self.host.is_live()
+            && plainly
+            && self.systemctl(&["is-enabled", name])?.text().trim() == "disabled"
+        {
             self.host.record(Change::new(Action::Update, KIND, name).field("enabled", false, true));
             self.act(&["enable", "--no-reload", name], &format!("cannot enable {name}"))?;
             std::thread::sleep(Duration::from_secs_f64(TICK_SECS));
@@ -83,17 +91,22 @@ impl Units<'_> {
         // The cached time is either still correct or errs towards a reload, so query again before
         // reloading.
         let heard = self.host.kept.get::<Manager>().cloned().and_then(|Manager(manager)| manager);
-        Ok(heard.is_some_and(|manager| has_read_all(&manager)) || self.ask_manager()?.is_some_and(|manager| has_read_all(&manager)))
+        Ok(heard.is_some_and(|manager| has_read_all(&manager))
+            || self.ask_manager()?.is_some_and(|manager| has_read_all(&manager)))
     }
 
-    /// Queries and caches the system manager's properties in `MANAGER_PROPERTIES`, such as its version and last
-    /// reload time. Returns `None` if no manager is running or it is too old to report them.
+    /// Queries and caches the system manager's properties in `MANAGER_PROPERTIES`, such as its
+    /// version and last reload time. Returns `None` if no manager is running or it is too old to
+    /// report them.
     pub fn ask_manager(&mut self) -> Result<Option<Unit>, ModuleError> {
         let manager = match bus::ask(bus::MANAGER, "Manager", &MANAGER_PROPERTIES) {
             Ok(mut manager) => {
                 // D-Bus returns microseconds; `systemctl` prints seconds.
-                let read = manager.property("UnitsLoadTimestamp").parse::<u64>().unwrap_or_default();
-                manager.properties.insert("UnitsLoadTimestamp".into(), format!("@{}", read as f64 / 1e6));
+                let read =
+                    manager.property("UnitsLoadTimestamp").parse::<u64>().unwrap_or_default();
+                manager
+                    .properties
+                    .insert("UnitsLoadTimestamp".into(), format!("@{}", read as f64 / 1e6));
                 manager
             }
             Err(_) => self.ask_by_systemctl()?,
@@ -103,7 +116,8 @@ impl Units<'_> {
         Ok(manager)
     }
 
-    /// Reads the manager's properties in `MANAGER_PROPERTIES` with `systemctl show`; empty if that fails.
+    /// Reads the manager's properties in `MANAGER_PROPERTIES` with `systemctl show`; empty if that
+    /// fails.
     fn ask_by_systemctl(&mut self) -> Result<Unit, ModuleError> {
         let mut command = Command::new(["systemctl", "show", "--timestamp=unix"]);
         command.argv.extend(MANAGER_PROPERTIES.iter().map(|name| format!("--property={name}")));
@@ -116,21 +130,33 @@ impl Units<'_> {
 /// Returns true if nothing that a manager reads has changed since its last reload began.
 fn has_read_all(manager: &Unit) -> bool {
     let Some(read) = last_read(manager) else { return false };
-    let named = manager.property("UnitPath").split_whitespace().map(Path::new).chain(INPUT_PATHS.iter().map(Path::new));
+    let named = manager
+        .property("UnitPath")
+        .split_whitespace()
+        .map(Path::new)
+        .chain(INPUT_PATHS.iter().map(Path::new));
     // Many of these are identical or nested: `/lib/systemd` is `/usr/lib/systemd`.
-    let mut folders: Vec<PathBuf> = named.filter(|folder| !is_generated(folder)).filter_map(|folder| folder.canonicalize().ok()).collect();
+    let mut folders: Vec<PathBuf> = named
+        .filter(|folder| !is_generated(folder))
+        .filter_map(|folder| folder.canonicalize().ok())
+        .collect();
     folders.sort();
     folders.dedup_by(|folder, before| folder.starts_with(before));
     let shown = Path::new("/proc").metadata().map_or(0, |proc| proc.dev());
-    let aside =
-        IGNORED_PATHS.iter().filter_map(|folder| Path::new(folder).metadata().ok()).map(|folder| (folder.dev(), folder.ino())).collect();
+    let aside = IGNORED_PATHS
+        .iter()
+        .filter_map(|folder| Path::new(folder).metadata().ok())
+        .map(|folder| (folder.dev(), folder.ino()))
+        .collect();
     let mut look = ChangeSearch { time: read - TICK_SECS, shown, aside, left: MAX_ENTRIES };
     folders.iter().all(|folder| look.is_older(folder))
 }
 
 /// Returns true if the manager or its generators write to this path.
 fn is_generated(path: &Path) -> bool {
-    GENERATED_PATHS.iter().any(|own| path.as_os_str().as_encoded_bytes().starts_with(own.as_bytes()))
+    GENERATED_PATHS
+        .iter()
+        .any(|own| path.as_os_str().as_encoded_bytes().starts_with(own.as_bytes()))
 }
 
 /// Returns the Unix time at which the manager's last reload began; `None` if it is not reported, or
@@ -139,7 +165,9 @@ fn is_generated(path: &Path) -> bool {
 /// A clock adjustment of under a second is indistinguishable from a timestamp in whole seconds, so
 /// the earlier time is used.
 fn last_read(manager: &Unit) -> Option<f64> {
-    let since_boot = Duration::from_micros(manager.property("UnitsLoadTimestampMonotonic").parse().ok().filter(|&at| at > 0)?);
+    let since_boot = Duration::from_micros(
+        manager.property("UnitsLoadTimestampMonotonic").parse().ok().filter(|&at| at > 0)?,
+    );
     let told: f64 = manager.property("UnitsLoadTimestamp").strip_prefix('@')?.parse().ok()?;
     let clock = |id| {
         let t = rustix::time::clock_gettime(id);
@@ -167,15 +195,22 @@ impl ChangeSearch {
     /// Links are followed.
     fn is_older(&mut self, folder: &Path) -> bool {
         let Ok(opened) = open(CWD, folder) else { return false };
-        rustix::fs::fstat(&opened).is_ok_and(|own| ctime(&own) < self.time) && self.holds_older(opened, 0)
+        rustix::fs::fstat(&opened).is_ok_and(|own| ctime(&own) < self.time)
+            && self.holds_older(opened, 0)
     }
 
     /// Returns true if everything in an open directory, recursively, was last changed before
     /// `self.time`.
     fn holds_older(&mut self, folder: OwnedFd, depth: u32) -> bool {
         let Ok(mut listing) = Dir::new(folder) else { return false };
-        let entries = listing.by_ref().filter(|entry| !entry.as_ref().is_ok_and(|entry| [c".", c".."].contains(&entry.file_name())));
-        let (Ok(entries), Ok(folder)) = (entries.take(self.left + 1).collect::<Result<Vec<_>, _>>(), listing.fd()) else { return false };
+        let entries = listing.by_ref().filter(|entry| {
+            !entry.as_ref().is_ok_and(|entry| [c".", c".."].contains(&entry.file_name()))
+        });
+        let (Ok(entries), Ok(folder)) =
+            (entries.take(self.left + 1).collect::<Result<Vec<_>, _>>(), listing.fd())
+        else {
+            return false;
+        };
         entries.iter().all(|entry| self.is_entry_older(folder, entry.file_name(), depth + 1))
     }
 
@@ -193,10 +228,15 @@ impl ChangeSearch {
         let Ok(target) = statat(folder, name, AtFlags::empty()) else { return true };
         match FileType::from_raw_mode(target.st_mode) {
             _ if device_of(&target) == self.shown => true,
-            FileType::Directory if self.aside.contains(&(device_of(&target), target.st_ino)) => true,
+            FileType::Directory if self.aside.contains(&(device_of(&target), target.st_ino)) => {
+                true
+            }
             FileType::Directory if holds_only_names(name.to_bytes()) => ctime(&target) < self.time,
             FileType::RegularFile => ctime(&target) < self.time,
-            FileType::Directory => ctime(&target) < self.time && open(folder, name).is_ok_and(|opened| self.holds_older(opened, depth)),
+            FileType::Directory => {
+                ctime(&target) < self.time
+                    && open(folder, name).is_ok_and(|opened| self.holds_older(opened, depth))
+            }
             _ => true,
         }
     }
@@ -207,11 +247,19 @@ impl ChangeSearch {
 /// (systemd-sysv-generator(8)).
 fn holds_only_names(folder: &[u8]) -> bool {
     let is_runlevel = matches!(folder, [b'r', b'c', b'0'..=b'6' | b'S', b'.', b'd']);
-    is_runlevel || [".wants", ".requires", ".upholds"].iter().any(|ending| folder.ends_with(ending.as_bytes()))
+    is_runlevel
+        || [".wants", ".requires", ".upholds"]
+            .iter()
+            .any(|ending| folder.ends_with(ending.as_bytes()))
 }
 
 fn open(folder: impl AsFd, name: impl rustix::path::Arg) -> rustix::io::Result<OwnedFd> {
-    rustix::fs::openat(folder, name, OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC, Mode::empty())
+    rustix::fs::openat(
+        folder,
+        name,
+        OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC,
+        Mode::empty(),
+    )
 }
 
 /// Returns the ctime in seconds since 1970, which no program can set.
@@ -240,7 +288,8 @@ mod tests {
         let mut other = std::process::Command::new("sleep").arg("60").spawn().unwrap();
         let pause = || std::thread::sleep(Duration::from_millis(30));
         let shown = Path::new("/proc").metadata().unwrap().dev();
-        let look = |time, left| ChangeSearch { time, shown, aside: Vec::new(), left }.is_older(&units);
+        let look =
+            |time, left| ChangeSearch { time, shown, aside: Vec::new(), left }.is_older(&units);
         let unchanged = |time| look(time, 100);
         pause();
         let start = now();
@@ -285,14 +334,25 @@ mod tests {
             t.tv_sec as f64 + t.tv_nsec as f64 / 1e9
         };
         let manager = |told: f64| {
-            let text = format!("UnitsLoadTimestamp=@{told}\nUnitsLoadTimestampMonotonic={}", ((uptime - 0.01) * 1e6) as u64);
+            let text = format!(
+                "UnitsLoadTimestamp=@{told}\nUnitsLoadTimestampMonotonic={}",
+                ((uptime - 0.01) * 1e6) as u64
+            );
             last_read(&Unit::parse(&text))
         };
         assert!(manager(now() - 0.01).is_some_and(|read| (0.01..0.5).contains(&(now() - read))));
         let earlier = now() - 0.5;
-        assert_eq!(manager(earlier), Some(earlier), "told in whole seconds, or the clock was set by half of one");
+        assert_eq!(
+            manager(earlier),
+            Some(earlier),
+            "told in whole seconds, or the clock was set by half of one"
+        );
         assert_eq!(manager(now() - 60.0), None);
         assert_eq!(manager(now() + 60.0), None);
-        assert_eq!(last_read(&Unit::parse("UnitsLoadTimestampMonotonic=0")), None, "an older systemd");
+        assert_eq!(
+            last_read(&Unit::parse("UnitsLoadTimestampMonotonic=0")),
+            None,
+            "an older systemd"
+        );
     }
 }

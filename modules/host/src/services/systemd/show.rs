@@ -19,7 +19,9 @@ impl Unit {
         let mut properties = Properties::new();
         let mut last: Option<String> = None;
         for line in text.lines() {
-            let named = line.split_once('=').filter(|(name, _)| !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric()));
+            let named = line.split_once('=').filter(|(name, _)| {
+                !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric())
+            });
             match (named, &last) {
                 (Some((name, value)), _) => {
                     // `ExecStart` and similar properties appear once for each line in the unit
@@ -56,7 +58,8 @@ impl Unit {
 
     /// Returns true if the unit is masked.
     pub fn masked(&self) -> bool {
-        self.property("LoadState") == "masked" || self.property("UnitFileState").starts_with("masked")
+        self.property("LoadState") == "masked"
+            || self.property("UnitFileState").starts_with("masked")
     }
 
     /// Returns true if the unit is running or starting.
@@ -79,7 +82,8 @@ impl Unit {
     pub fn enabled(&self) -> Option<bool> {
         match self.property("UnitFileState") {
             "enabled" => Some(true),
-            "disabled" | "enabled-runtime" | "linked" | "linked-runtime" | "masked" | "masked-runtime" | "bad" => Some(false),
+            "disabled" | "enabled-runtime" | "linked" | "linked-runtime" | "masked"
+            | "masked-runtime" | "bad" => Some(false),
             _ => None,
         }
     }
@@ -114,7 +118,19 @@ impl Unit {
 
 /// Returns a unit's full name, appending `.service` unless it ends in a unit type.
 pub fn full_name(name: &str) -> String {
-    const TYPES: [&str; 11] = ["service", "socket", "device", "mount", "automount", "swap", "target", "path", "timer", "slice", "scope"];
+    const TYPES: [&str; 11] = [
+        "service",
+        "socket",
+        "device",
+        "mount",
+        "automount",
+        "swap",
+        "target",
+        "path",
+        "timer",
+        "slice",
+        "scope",
+    ];
     match name.rsplit_once('.') {
         Some((_, end)) if TYPES.contains(&end) => name.to_string(),
         _ => format!("{name}.service"),
@@ -140,7 +156,9 @@ mod tests {
 
     #[test]
     fn missing_and_masked() {
-        let missing = Unit::parse("ActiveState=inactive\nLoadState=not-found\nExecMainStartTimestampMonotonic=0\n");
+        let missing = Unit::parse(
+            "ActiveState=inactive\nLoadState=not-found\nExecMainStartTimestampMonotonic=0\n",
+        );
         assert!(!missing.exists() && !missing.stoppable());
         assert_eq!(missing.started_at(), None);
         assert!(Unit::parse("LoadState=masked\nActiveState=inactive\n").masked());
@@ -149,7 +167,9 @@ mod tests {
 
     #[test]
     fn names() {
-        for (name, full) in [("nginx", "nginx.service"), ("a.timer", "a.timer"), ("node@1.2", "node@1.2.service")] {
+        for (name, full) in
+            [("nginx", "nginx.service"), ("a.timer", "a.timer"), ("node@1.2", "node@1.2.service")]
+        {
             assert_eq!(full_name(name), full);
         }
     }

@@ -34,7 +34,9 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let own = check(&args.made)?;
     let fresh = candidate(&args.made, own, host)?;
-    let answer = |certificate: &str| told(certificate.as_bytes(), sources(&args.made)).with("certificate", certificate);
+    let answer = |certificate: &str| {
+        told(certificate.as_bytes(), sources(&args.made)).with("certificate", certificate)
+    };
     if let (Some(content), Some(fresh), false) = (&args.own.content, &fresh, args.own.force)
         && says_the_same(&args.made, content.as_bytes(), fresh, host)?
     {
@@ -57,7 +59,10 @@ mod tests {
     #[test]
     fn a_certificate_that_says_the_same_comes_back() {
         let mut bench = Bench::new();
-        bench.apply(&crate::certificates::openssl::key::MODULE, json!({"path": "/scratch/key.pem", "type": "ECC", "curve": "secp256r1"}));
+        bench.apply(
+            &crate::certificates::openssl::key::MODULE,
+            json!({"path": "/scratch/key.pem", "type": "ECC", "curve": "secp256r1"}),
+        );
         let mut certificate = |provider: &str, content: Option<&str>, force: bool| {
             let args = json!({"provider": provider, "privatekey_path": "/scratch/key.pem", "content": content, "force": force});
             bench.run(true, &MODULE, args)
@@ -66,8 +71,14 @@ mod tests {
         let text = returned(&first.result.unwrap(), "certificate");
         assert!(text.starts_with("-----BEGIN CERTIFICATE") && first.changes.len() == 1, "{text}");
         let again = certificate("selfsigned", Some(&text), false);
-        assert_eq!((returned(&again.result.unwrap(), "certificate"), again.changes.len()), (text.clone(), 0));
+        assert_eq!(
+            (returned(&again.result.unwrap(), "certificate"), again.changes.len()),
+            (text.clone(), 0)
+        );
         assert_eq!(certificate("selfsigned", Some(&text), true).changes.len(), 1);
-        assert!(certificate("acme", None, false).result.is_err() && certificate("ownca", None, false).result.is_err());
+        assert!(
+            certificate("acme", None, false).result.is_err()
+                && certificate("ownca", None, false).result.is_err()
+        );
     }
 }

@@ -32,9 +32,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(outcome.with("csr", content.as_str()));
     }
     let name = args.made.common_name.clone().unwrap_or_default();
-    host.record(Change::new(if args.own.content.is_some() { Action::Update } else { Action::Create }, "request for a certificate", name));
+    host.record(Change::new(
+        if args.own.content.is_some() { Action::Update } else { Action::Create },
+        "request for a certificate",
+        name,
+    ));
     match fresh {
-        Some(fresh) if host.is_live() => Ok(outcome.with("csr", String::from_utf8_lossy(&fresh).into_owned())),
+        Some(fresh) if host.is_live() => {
+            Ok(outcome.with("csr", String::from_utf8_lossy(&fresh).into_owned()))
+        }
         _ => Ok(outcome.with_unknown("csr")),
     }
 }
@@ -48,9 +54,11 @@ mod tests {
     #[test]
     fn a_request_that_says_the_same_comes_back() {
         let mut bench = Bench::new();
-        bench.apply(&crate::certificates::openssl::key::MODULE, json!({"path": "/scratch/key.pem", "type": "ECC", "curve": "secp256r1"}));
-        let args =
-            |name: &str, content: Option<&str>| json!({"privatekey_path": "/scratch/key.pem", "common_name": name, "content": content});
+        bench.apply(
+            &crate::certificates::openssl::key::MODULE,
+            json!({"path": "/scratch/key.pem", "type": "ECC", "curve": "secp256r1"}),
+        );
+        let args = |name: &str, content: Option<&str>| json!({"privatekey_path": "/scratch/key.pem", "common_name": name, "content": content});
         let mut csr = |name: &str, content: Option<&str>| {
             let (outcome, changes) = bench.apply(&MODULE, args(name, content));
             (returned(&outcome, "csr"), changes.len())

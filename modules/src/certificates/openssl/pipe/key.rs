@@ -40,7 +40,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     check(made)?;
     let there = match &args.own.content {
         Some(text) if args.own.content_base64 => {
-            Some(STANDARD.decode(text.trim()).map_err(|why| ModuleError::failed(format!("content: this is not Base64: {why}")))?)
+            Some(STANDARD.decode(text.trim()).map_err(|why| {
+                ModuleError::failed(format!("content: this is not Base64: {why}"))
+            })?)
         }
         text => text.as_ref().map(|text| text.as_bytes().to_vec()),
     };
@@ -59,7 +61,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(outcome);
     }
     // Raw keys are binary.
-    let text = if key.starts_with(b"-----") { String::from_utf8_lossy(&key).into_owned() } else { STANDARD.encode(&key) };
+    let text = if key.starts_with(b"-----") {
+        String::from_utf8_lossy(&key).into_owned()
+    } else {
+        STANDARD.encode(&key)
+    };
     Ok(outcome.with("privatekey", Value::from(text).into_secret()))
 }
 
@@ -73,7 +79,8 @@ mod tests {
     fn keys_that_fit_stay() {
         let mut bench = Bench::new();
         let mut key = |more: serde_json::Value| {
-            let args = merged(json!({"type": "ECC", "curve": "secp256r1", "passphrase": "word"}), &more);
+            let args =
+                merged(json!({"type": "ECC", "curve": "secp256r1", "passphrase": "word"}), &more);
             let (outcome, changes) = bench.apply(&MODULE, args);
             (outcome.returns.get("privatekey").map(|key| key.reveal().to_string()), changes.len())
         };
@@ -81,7 +88,10 @@ mod tests {
         let first = first.expect("a new one is returned");
         assert!(first.contains("ENCRYPTED") && changes == 1);
         assert_eq!(key(json!({"content": first})), (None, 0));
-        assert_eq!(key(json!({"content": first, "return_current_key": true})), (Some(first.clone()), 0));
+        assert_eq!(
+            key(json!({"content": first, "return_current_key": true})),
+            (Some(first.clone()), 0)
+        );
         let (other, changes) = key(json!({"content": first, "curve": "secp384r1"}));
         assert!(other.is_some_and(|other| other != first) && changes == 1);
         let raw = json!({"type": "Ed25519", "passphrase": null, "format": "raw"});

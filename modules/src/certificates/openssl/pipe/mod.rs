@@ -26,11 +26,17 @@ macro_rules! piped {
         impl $crate::shared_arguments::Arguments for Args {
             fn declared() -> &'static [$crate::shared_arguments::Argument] {
                 static ALL: std::sync::LazyLock<Vec<$crate::shared_arguments::Argument>> =
-                    std::sync::LazyLock::new(|| $crate::certificates::openssl::pipe::declared::<$made, $own>());
+                    std::sync::LazyLock::new(|| {
+                        $crate::certificates::openssl::pipe::declared::<$made, $own>()
+                    });
                 &ALL
             }
-            fn parse(module: &str, given: &$crate::value::Map) -> Result<Args, $crate::shared_arguments::ArgumentError> {
-                let (made, own) = $crate::certificates::openssl::pipe::parse(module, given, Self::declared())?;
+            fn parse(
+                module: &str,
+                given: &$crate::value::Map,
+            ) -> Result<Args, $crate::shared_arguments::ArgumentError> {
+                let (made, own) =
+                    $crate::certificates::openssl::pipe::parse(module, given, Self::declared())?;
                 Ok(Args { made, own })
             }
         }
@@ -38,21 +44,37 @@ macro_rules! piped {
 }
 use piped;
 
-/// Returns the arguments of a `_pipe` module: those of the file-writing module `M` without `EXCLUDED_ARGUMENTS`, followed by its own, `O`.
+/// Returns the arguments of a `_pipe` module: those of the file-writing module `M` without
+/// `EXCLUDED_ARGUMENTS`, followed by its own, `O`.
 fn declared<M: Arguments, O: Arguments>() -> Vec<Argument> {
     let own = O::declared();
-    let is_shared =
-        |a: &&Argument| !EXCLUDED_ARGUMENTS.split_whitespace().any(|name| name == a.name) && !own.iter().any(|own| own.name == a.name);
+    let is_shared = |a: &&Argument| {
+        !EXCLUDED_ARGUMENTS.split_whitespace().any(|name| name == a.name)
+            && !own.iter().any(|own| own.name == a.name)
+    };
     M::declared().iter().filter(is_shared).chain(own).copied().collect()
 }
 
-/// Parses a `_pipe` task's arguments into those of the file-writing module `M`, with a dummy `path`, and its own, `O`.
-fn parse<M: Arguments, O: Arguments>(module: &str, given: &Map, declared: &[Argument]) -> Result<(M, O), ArgumentError> {
+/// Parses a `_pipe` task's arguments into those of the file-writing module `M`, with a dummy
+/// `path`, and its own, `O`.
+fn parse<M: Arguments, O: Arguments>(
+    module: &str,
+    given: &Map,
+    declared: &[Argument],
+) -> Result<(M, O), ArgumentError> {
     refuse_unknown(module, given, declared)?;
     refuse_missing(module, given, declared)?;
     let those_of = |declared: &[Argument]| -> Map {
-        let is_known = |key: &Value| declared.iter().any(|a| key.as_str().is_some_and(|key| a.name == key || a.aliases.contains(&key)));
-        given.iter().filter(|(key, _)| is_known(key)).map(|(key, value)| (key.clone(), value.clone())).collect()
+        let is_known = |key: &Value| {
+            declared
+                .iter()
+                .any(|a| key.as_str().is_some_and(|key| a.name == key || a.aliases.contains(&key)))
+        };
+        given
+            .iter()
+            .filter(|(key, _)| is_known(key))
+            .map(|(key, value)| (key.clone(), value.clone()))
+            .collect()
     };
     let mut made = those_of(M::declared());
     made.insert(Value::str("path"), Value::str("(none)"));

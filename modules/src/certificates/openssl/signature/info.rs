@@ -36,14 +36,28 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = host.resolve(&args.path)?;
     needs(&path, "file", host)?;
     let certificate = match (&args.certificate_path, &args.certificate_content) {
-        (Some(_), Some(_)) => return Err(ModuleError::failed("parameters are mutually exclusive: certificate_path|certificate_content")),
-        (None, None) => return Err(ModuleError::failed("one of the following is required: certificate_path, certificate_content")),
+        (Some(_), Some(_)) => {
+            return Err(ModuleError::failed(
+                "parameters are mutually exclusive: certificate_path|certificate_content",
+            ));
+        }
+        (None, None) => {
+            return Err(ModuleError::failed(
+                "one of the following is required: certificate_path, certificate_content",
+            ));
+        }
         (Some(path), None) => content(path, "certificate", host)?,
         (None, Some(content)) => content.as_bytes().to_vec(),
     };
     let said = describe(&certificate)?;
-    let public = said.into_iter().find(|(name, _)| *name == "public_key").map(|(_, key)| key.to_string()).unwrap_or_default();
+    let public = said
+        .into_iter()
+        .find(|(name, _)| *name == "public_key")
+        .map(|(_, key)| key.to_string())
+        .unwrap_or_default();
     let signature = STANDARD.decode(args.signature.split_whitespace().collect::<String>());
-    let signature = signature.map_err(|why| ModuleError::failed(format!("signature: this is not Base64: {why}")))?;
-    Ok(Outcome::new().with("valid", has_signed(public.as_bytes(), "sha256", &path, &signature, host)?))
+    let signature = signature
+        .map_err(|why| ModuleError::failed(format!("signature: this is not Base64: {why}")))?;
+    Ok(Outcome::new()
+        .with("valid", has_signed(public.as_bytes(), "sha256", &path, &signature, host)?))
 }

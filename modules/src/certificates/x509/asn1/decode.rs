@@ -44,7 +44,8 @@ impl<'a> Element<'a> {
         numbers.iter().map(u64::to_string).collect::<Vec<_>>().join(".")
     }
 
-    /// Returns the bytes of a BIT STRING without its leading count of unused bits; keys and signatures fill whole bytes.
+    /// Returns the bytes of a BIT STRING without its leading count of unused bits; keys and
+    /// signatures fill whole bytes.
     pub(crate) fn bits(&self) -> &'a [u8] {
         self.content.get(1..).unwrap_or_default()
     }
@@ -62,7 +63,9 @@ impl<'a> Iterator for Row<'a> {
         let (length, head) = if first < 0x80 {
             (usize::from(first), 2)
         } else {
-            let more = rest.get(..usize::from(first & 0x7f)).filter(|bytes| (1..=4).contains(&bytes.len()))?;
+            let more = rest
+                .get(..usize::from(first & 0x7f))
+                .filter(|bytes| (1..=4).contains(&bytes.len()))?;
             (more.iter().fold(0, |all, byte| all << 8 | usize::from(*byte)), 2 + more.len())
         };
         let end = head.checked_add(length)?;
@@ -82,13 +85,25 @@ impl<'a> Row<'a> {
     }
 }
 
-/// Returns the DER of the first PEM block with one of these labels, or the input itself if it is DER. Either may also be wrapped in Base64.
+/// Returns the DER of the first PEM block with one of these labels, or the input itself if it is
+/// DER. Either may also be wrapped in Base64.
 pub(crate) fn decoded(given: &[u8], labels: &[&str]) -> Option<Vec<u8>> {
-    let packed = || STANDARD.decode(given.iter().copied().filter(|byte| !byte.is_ascii_whitespace()).collect::<Vec<u8>>()).ok();
+    let packed = || {
+        STANDARD
+            .decode(
+                given
+                    .iter()
+                    .copied()
+                    .filter(|byte| !byte.is_ascii_whitespace())
+                    .collect::<Vec<u8>>(),
+            )
+            .ok()
+    };
     der_of_pem_or_der(given, labels).or_else(|| der_of_pem_or_der(&packed()?, labels))
 }
 
-/// Returns the DER of the first PEM block with one of these labels, or the input itself if it is exactly one DER SEQUENCE.
+/// Returns the DER of the first PEM block with one of these labels, or the input itself if it is
+/// exactly one DER SEQUENCE.
 fn der_of_pem_or_der(given: &[u8], labels: &[&str]) -> Option<Vec<u8>> {
     let text = String::from_utf8_lossy(given);
     for part in text.split("-----BEGIN ").skip(1) {
@@ -98,23 +113,34 @@ fn der_of_pem_or_der(given: &[u8], labels: &[&str]) -> Option<Vec<u8>> {
             return STANDARD.decode(body.split_whitespace().collect::<String>()).ok();
         }
     }
-    let is_der = |bytes: &[u8]| Row(bytes).next().is_some_and(|all| all.tag == SEQUENCE && all.whole.len() == bytes.len());
+    let is_der = |bytes: &[u8]| {
+        Row(bytes).next().is_some_and(|all| all.tag == SEQUENCE && all.whole.len() == bytes.len())
+    };
     is_der(given).then(|| given.to_vec())
 }
 
 /// Encodes DER as a PEM block with this label, in lines of 64 characters (RFC 7468).
 pub(crate) fn pem(label: &str, der: &[u8]) -> String {
     let text = STANDARD.encode(der);
-    let lines: String = text.as_bytes().chunks(64).map(|line| String::from_utf8_lossy(line).into_owned() + "\n").collect();
+    let lines: String = text
+        .as_bytes()
+        .chunks(64)
+        .map(|line| String::from_utf8_lossy(line).into_owned() + "\n")
+        .collect();
     format!("-----BEGIN {label}-----\n{lines}-----END {label}-----\n")
 }
 
-/// Converts an unsigned big-endian integer to a value: an integer if it fits `i64`, otherwise a string of its decimal digits.
+/// Converts an unsigned big-endian integer to a value: an integer if it fits `i64`, otherwise a
+/// string of its decimal digits.
 pub(crate) fn number(bytes: &[u8]) -> Value {
     // Extract nine digits at a time: a remainder that small fits in a `u64` together with a 32-bit
     // word.
     const NINE: u64 = 1_000_000_000;
-    let mut left: Vec<u64> = bytes.rchunks(4).rev().map(|word| word.iter().fold(0, |all, byte| all << 8 | u64::from(*byte))).collect();
+    let mut left: Vec<u64> = bytes
+        .rchunks(4)
+        .rev()
+        .map(|word| word.iter().fold(0, |all, byte| all << 8 | u64::from(*byte)))
+        .collect();
     let mut parts = Vec::new();
     while let Some(first) = left.iter().position(|word| *word != 0) {
         let mut rest = 0;
@@ -141,7 +167,8 @@ pub(crate) fn colons(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().join(":")
 }
 
-/// Returns a UTCTime or GeneralizedTime as `20300101000000Z`, expanding the former's two-digit year (RFC 5280, section 4.1.2.5).
+/// Returns a UTCTime or GeneralizedTime as `20300101000000Z`, expanding the former's two-digit year
+/// (RFC 5280, section 4.1.2.5).
 pub(crate) fn time(element: &Element<'_>) -> String {
     let text = String::from_utf8_lossy(element.content).into_owned();
     match element.tag {
@@ -160,7 +187,10 @@ mod tests {
         assert_eq!(number(&[0, 0x30, 0x39]), Value::Int(12345));
         assert_eq!(number(&[]), Value::Int(0));
         assert_eq!(number(&[1, 0, 0, 0, 0, 0, 0, 0, 0]), Value::str("18446744073709551616"));
-        assert_eq!(number(&[0x36, 0x35, 0xc9, 0xad, 0xc5, 0xde, 0xa0, 0, 0]), Value::str("1000000000000000000000"));
+        assert_eq!(
+            number(&[0x36, 0x35, 0xc9, 0xad, 0xc5, 0xde, 0xa0, 0, 0]),
+            Value::str("1000000000000000000000")
+        );
         assert_eq!((size(&[0, 1, 0]), size(&[0]), size(&[0x80])), (9, 0, 8));
         let oid = |content| Element { tag: OID, content, whole: &[] }.oid();
         assert_eq!(

@@ -76,33 +76,49 @@ impl<'a> Extensions<'a> {
         self.0.iter().find(|extension| extension.oid == oid)
     }
 
-    /// Returns the value of the extension with this OID, if present, and whether it is marked critical.
+    /// Returns the value of the extension with this OID, if present, and whether it is marked
+    /// critical.
     pub(crate) fn value(&self, oid: &str) -> (Option<Element<'a>>, bool) {
-        self.find(oid).map_or((None, false), |extension| (Row(extension.value).next(), extension.critical))
+        self.find(oid)
+            .map_or((None, false), |extension| (Row(extension.value).next(), extension.critical))
     }
 
-    /// Returns the extensions common to certificates and CSRs as Ansible's return values (`subject_alt_name`, `key_usage` …).
+    /// Returns the extensions common to certificates and CSRs as Ansible's return values
+    /// (`subject_alt_name`, `key_usage` …).
     pub(crate) fn described(&self) -> Vec<(&'static str, Value)> {
         let mut out = Vec::new();
         let mut say = |name, critical_name, oid: &str, read: &dyn Fn(Element<'a>) -> Value| {
             let (value, critical) = self.value(oid);
-            out.extend([(name, value.map_or(Value::Null, read)), (critical_name, Value::Bool(critical))]);
+            out.extend([
+                (name, value.map_or(Value::Null, read)),
+                (critical_name, Value::Bool(critical)),
+            ]);
         };
-        say("subject_alt_name", "subject_alt_name_critical", "2.5.29.17", &|names| names::general(names.row()));
+        say("subject_alt_name", "subject_alt_name_critical", "2.5.29.17", &|names| {
+            names::general(names.row())
+        });
         say("key_usage", "key_usage_critical", "2.5.29.15", &|usage| {
             let bits = usage.bits();
-            let is_set = |at: &usize| bits.get(at / 8).is_some_and(|byte| byte & (0x80 >> (at % 8)) != 0);
+            let is_set =
+                |at: &usize| bits.get(at / 8).is_some_and(|byte| byte & (0x80 >> (at % 8)) != 0);
             sorted((0..USAGES.len()).filter(is_set).map(|at| USAGES[at].to_string()).collect())
         });
         say("extended_key_usage", "extended_key_usage_critical", "2.5.29.37", &|purposes| {
-            let name = |oid: String| PURPOSES.iter().find(|known| known.0 == oid).map_or(oid, |known| known.1.to_string());
+            let name = |oid: String| {
+                PURPOSES
+                    .iter()
+                    .find(|known| known.0 == oid)
+                    .map_or(oid, |known| known.1.to_string())
+            };
             sorted(purposes.row().map(|purpose| name(purpose.oid())).collect())
         });
         say("basic_constraints", "basic_constraints_critical", "2.5.29.19", &|constraints| {
             let mut row = constraints.row();
             let is_authority = row.take_if(0x01).is_some_and(|flag| flag.content != [0]);
             let mut words = vec![format!("CA:{}", if is_authority { "TRUE" } else { "FALSE" })];
-            words.extend(row.take_if(INTEGER).map(|length| format!("pathlen:{}", number(length.content))));
+            words.extend(
+                row.take_if(INTEGER).map(|length| format!("pathlen:{}", number(length.content))),
+            );
             words.into()
         });
         say("ocsp_must_staple", "ocsp_must_staple_critical", "1.3.6.1.5.5.7.1.24", &|features| {
@@ -111,19 +127,34 @@ impl<'a> Extensions<'a> {
         });
         let own = self.value("2.5.29.14").0.map(|name| colons(name.content));
         out.push(("subject_key_identifier", own.into()));
-        let authority = |tag: u8| self.value("2.5.29.35").0.and_then(|all| all.row().find(|part| part.tag == tag));
-        out.push(("authority_key_identifier", authority(0x80).map(|name| colons(name.content)).into()));
-        out.push(("authority_cert_issuer", authority(0xa1).map_or(Value::Null, |names| names::general(names.row()))));
-        out.push(("authority_cert_serial_number", authority(0x82).map_or(Value::Null, |serial| number(serial.content))));
+        let authority = |tag: u8| {
+            self.value("2.5.29.35").0.and_then(|all| all.row().find(|part| part.tag == tag))
+        };
+        out.push((
+            "authority_key_identifier",
+            authority(0x80).map(|name| colons(name.content)).into(),
+        ));
+        out.push((
+            "authority_cert_issuer",
+            authority(0xa1).map_or(Value::Null, |names| names::general(names.row())),
+        ));
+        out.push((
+            "authority_cert_serial_number",
+            authority(0x82).map_or(Value::Null, |serial| number(serial.content)),
+        ));
         let by_oid = self.0.iter().map(|extension| {
             let value = Value::from(STANDARD.encode(extension.value));
-            (&extension.oid, Value::map([("critical", Value::Bool(extension.critical)), ("value", value)]))
+            (
+                &extension.oid,
+                Value::map([("critical", Value::Bool(extension.critical)), ("value", value)]),
+            )
         });
         out.push(("extensions_by_oid", Value::map(by_oid)));
         out
     }
 
-    /// Returns the first URI in the Authority Information Access extension for the access method with this OID, or null.
+    /// Returns the first URI in the Authority Information Access extension for the access method
+    /// with this OID, or null.
     pub(crate) fn authority_address(&self, method: &str) -> Value {
         let all = self.value("1.3.6.1.5.5.7.1.1").0;
         let address = all.into_iter().flat_map(|all| all.row()).find_map(|description| {
@@ -134,12 +165,17 @@ impl<'a> Extensions<'a> {
         address.map(|address| String::from_utf8_lossy(address.content).into_owned()).into()
     }
 
-    /// Returns the Name Constraints extension as return values: permitted names, excluded names and whether it is critical.
+    /// Returns the Name Constraints extension as return values: permitted names, excluded names and
+    /// whether it is critical.
     pub(crate) fn constraints(&self) -> Vec<(&'static str, Value)> {
         let (all, critical) = self.value("2.5.29.30");
         let trees = |tag: u8| {
             let names = all.and_then(|all| all.row().find(|part| part.tag == tag));
-            names.map_or(Value::Null, |trees| Value::list(trees.row().filter_map(|t| t.row().next()).map(|n| names::one(&n).into())))
+            names.map_or(Value::Null, |trees| {
+                Value::list(
+                    trees.row().filter_map(|t| t.row().next()).map(|n| names::one(&n).into()),
+                )
+            })
         };
         vec![
             ("name_constraints_permitted", trees(0xa0)),

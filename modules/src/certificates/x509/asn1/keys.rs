@@ -1,6 +1,8 @@
 //! Parses the components of public and private keys.
 
-use crate::certificates::x509::asn1::decode::{BITS, BYTES, Element, INTEGER, OID, Row, SEQUENCE, colons, number, pem, size};
+use crate::certificates::x509::asn1::decode::{
+    BITS, BYTES, Element, INTEGER, OID, Row, SEQUENCE, colons, number, pem, size,
+};
 use host::formats::digest;
 use protocol::value::Value;
 use sha3::Shake128;
@@ -35,7 +37,12 @@ impl<'a> PublicKey<'a> {
         let mut row = key.row();
         let mut algorithm = row.take_if(SEQUENCE)?.row();
         let (oid, parameters) = (algorithm.take_if(OID)?.oid(), algorithm.next());
-        Some(PublicKey { whole: key.whole, algorithm: oid, parameters, bits: row.take_if(BITS)?.bits() })
+        Some(PublicKey {
+            whole: key.whole,
+            algorithm: oid,
+            parameters,
+            bits: row.take_if(BITS)?.bits(),
+        })
     }
 
     /// Returns the key type: `RSA`, `ECC` and so on.
@@ -51,16 +58,20 @@ impl<'a> PublicKey<'a> {
         fingerprints(self.whole)
     }
 
-    /// Returns the key's public parameters as a map (`modulus`, `exponent`, `curve` …): empty for types other than RSA, DSA and ECC, null
-    /// if the key is malformed.
+    /// Returns the key's public parameters as a map (`modulus`, `exponent`, `curve` …): empty for
+    /// types other than RSA, DSA and ECC, null if the key is malformed.
     pub(crate) fn numbers(&self) -> Value {
-        let integers = |row: Row<'a>| row.filter(|part| part.tag == INTEGER).map(|part| part.content).collect::<Vec<_>>();
+        let integers = |row: Row<'a>| {
+            row.filter(|part| part.tag == INTEGER).map(|part| part.content).collect::<Vec<_>>()
+        };
         let inner = || Row(self.bits).next().map(|all| integers(all.row())).unwrap_or_default();
         match self.kind().as_str() {
             "RSA" => match inner()[..] {
-                [modulus, exponent, ..] => {
-                    Value::map([("modulus", number(modulus)), ("exponent", number(exponent)), ("size", Value::Int(size(modulus)))])
-                }
+                [modulus, exponent, ..] => Value::map([
+                    ("modulus", number(modulus)),
+                    ("exponent", number(exponent)),
+                    ("size", Value::Int(size(modulus))),
+                ]),
                 _ => Value::Null,
             },
             "DSA" => {
@@ -82,7 +93,8 @@ impl<'a> PublicKey<'a> {
                 let curve = CURVES.iter().find(|curve| curve.0 == oid);
                 // An uncompressed point is the byte 4 followed by both coordinates. Compressed
                 // points omit one coordinate.
-                let point = self.bits.strip_prefix(&[4]).map(|point| point.split_at(point.len() / 2));
+                let point =
+                    self.bits.strip_prefix(&[4]).map(|point| point.split_at(point.len() / 2));
                 Value::map([
                     ("curve", curve.map_or_else(|| Value::from(oid), |curve| Value::str(curve.1))),
                     ("exponent_size", curve.map_or(Value::Null, |curve| Value::Int(curve.2))),
@@ -94,10 +106,20 @@ impl<'a> PublicKey<'a> {
         }
     }
 
-    /// Verifies a signature of `message` with this key. Returns `None` for unsupported algorithms, such as DSA and the curve P-521.
-    pub(crate) fn has_signed(&self, algorithm: &str, message: &[u8], signature: &[u8]) -> Option<bool> {
+    /// Verifies a signature of `message` with this key. Returns `None` for unsupported algorithms,
+    /// such as DSA and the curve P-521.
+    pub(crate) fn has_signed(
+        &self,
+        algorithm: &str,
+        message: &[u8],
+        signature: &[u8],
+    ) -> Option<bool> {
         use ring::signature as by;
-        let curve = self.parameters.filter(|_| self.kind() == "ECC").map(|curve| curve.oid()).unwrap_or_default();
+        let curve = self
+            .parameters
+            .filter(|_| self.kind() == "ECC")
+            .map(|curve| curve.oid())
+            .unwrap_or_default();
         let way: &dyn by::VerificationAlgorithm = match (algorithm, curve.as_str()) {
             ("sha1WithRSAEncryption", _) => &by::RSA_PKCS1_1024_8192_SHA1_FOR_LEGACY_USE_ONLY,
             ("sha256WithRSAEncryption", _) => &by::RSA_PKCS1_1024_8192_SHA256_FOR_LEGACY_USE_ONLY,
@@ -134,22 +156,38 @@ pub(crate) fn private_numbers(key: &[u8]) -> Option<Value> {
     row.take_if(INTEGER)?;
     let algorithm = row.take_if(SEQUENCE)?.row().take_if(OID)?.oid();
     let inner = Row(row.take_if(BYTES)?.content).next()?;
-    let numbers: Vec<&[u8]> = inner.row().filter(|part| part.tag == INTEGER).map(|part| part.content).collect();
+    let numbers: Vec<&[u8]> =
+        inner.row().filter(|part| part.tag == INTEGER).map(|part| part.content).collect();
     Some(match (kind(&algorithm).as_str(), &numbers[..]) {
         // Version, modulus, public exponent, private exponent, and both primes.
-        ("RSA", [_, _, _, exponent, p, q, ..]) => Value::map([("exponent", number(exponent)), ("p", number(p)), ("q", number(q))]),
+        ("RSA", [_, _, _, exponent, p, q, ..]) => {
+            Value::map([("exponent", number(exponent)), ("p", number(p)), ("q", number(q))])
+        }
         ("DSA", _) => Value::map([("x", number(inner.content))]),
-        ("ECC", _) => Value::map([("multiplier", number(inner.row().find(|part| part.tag == BYTES)?.content))]),
+        ("ECC", _) => Value::map([(
+            "multiplier",
+            number(inner.row().find(|part| part.tag == BYTES)?.content),
+        )]),
         _ => Value::map::<&str>([]),
     })
 }
 
-/// Returns a map from the name of each hash algorithm to the digest of `der`, in colon-separated hex.
+/// Returns a map from the name of each hash algorithm to the digest of `der`, in colon-separated
+/// hex.
 pub(crate) fn fingerprints(der: &[u8]) -> Value {
-    const NAMES: [&str; 12] =
-        ["blake2b", "blake2s", "md5", "sha1", "sha224", "sha256", "sha384", "sha3_224", "sha3_256", "sha3_384", "sha3_512", "sha512"];
-    let pairs = |hex: String| hex.as_bytes().chunks(2).map(|two| String::from_utf8_lossy(two)).collect::<Vec<_>>().join(":");
-    let usual = NAMES.iter().filter_map(|name| Some((*name, Value::from(pairs(digest::hex(name, der)?)))));
+    const NAMES: [&str; 12] = [
+        "blake2b", "blake2s", "md5", "sha1", "sha224", "sha256", "sha384", "sha3_224", "sha3_256",
+        "sha3_384", "sha3_512", "sha512",
+    ];
+    let pairs = |hex: String| {
+        hex.as_bytes()
+            .chunks(2)
+            .map(|two| String::from_utf8_lossy(two))
+            .collect::<Vec<_>>()
+            .join(":")
+    };
+    let usual =
+        NAMES.iter().filter_map(|name| Some((*name, Value::from(pairs(digest::hex(name, der)?)))));
     let mut short = [[0; 32]; 2];
     Shake128::default().chain(der).finalize_xof_into(&mut short[0]);
     Shake256::default().chain(der).finalize_xof_into(&mut short[1]);

@@ -51,28 +51,41 @@ fn text(element: &Element<'_>) -> String {
     match element.tag {
         // BMPString has two bytes per character, UniversalString four.
         0x1e => {
-            let units: Vec<u16> = element.content.chunks_exact(2).map(|pair| u16::from_be_bytes([pair[0], pair[1]])).collect();
+            let units: Vec<u16> = element
+                .content
+                .chunks_exact(2)
+                .map(|pair| u16::from_be_bytes([pair[0], pair[1]]))
+                .collect();
             String::from_utf16_lossy(&units)
         }
         0x1c => {
-            let units = element.content.chunks_exact(4).map(|four| u32::from_be_bytes([four[0], four[1], four[2], four[3]]));
+            let units = element
+                .content
+                .chunks_exact(4)
+                .map(|four| u32::from_be_bytes([four[0], four[1], four[2], four[3]]));
             units.map(|unit| char::from_u32(unit).unwrap_or(char::REPLACEMENT_CHARACTER)).collect()
         }
         _ => String::from_utf8_lossy(element.content).into_owned(),
     }
 }
 
-/// Returns a distinguished name both as a dictionary, in which the last of repeated attributes wins, and as an ordered list of pairs.
+/// Returns a distinguished name both as a dictionary, in which the last of repeated attributes
+/// wins, and as an ordered list of pairs.
 pub(crate) fn distinguished(name: &Element<'_>) -> (Value, Value) {
-    let long = |oid: String| PARTS.iter().find(|part| part.0 == oid).map_or(oid, |part| part.1.to_string());
-    let parts: Vec<(String, String)> = parts(name).into_iter().map(|(oid, text)| (long(oid), text)).collect();
+    let long = |oid: String| {
+        PARTS.iter().find(|part| part.0 == oid).map_or(oid, |part| part.1.to_string())
+    };
+    let parts: Vec<(String, String)> =
+        parts(name).into_iter().map(|(oid, text)| (long(oid), text)).collect();
     let pairs = parts.iter().map(|(part, text)| Value::list([Value::str(part), Value::str(text)]));
     (Value::map(parts.iter().map(|(part, text)| (part, Value::str(text)))), Value::list(pairs))
 }
 
 /// Formats a distinguished name as one escaped string, its last attribute first (RFC 4514).
 fn rfc4514_string(name: &Element<'_>) -> String {
-    let short = |oid: &str| PARTS.iter().find(|part| part.0 == oid).map_or(oid.to_string(), |part| part.2.to_string());
+    let short = |oid: &str| {
+        PARTS.iter().find(|part| part.0 == oid).map_or(oid.to_string(), |part| part.2.to_string())
+    };
     let escaped = |text: &str| {
         let mut out = String::new();
         for (at, c) in text.char_indices() {
@@ -85,7 +98,11 @@ fn rfc4514_string(name: &Element<'_>) -> String {
         out
     };
     let all = parts(name);
-    all.iter().rev().map(|(oid, text)| format!("{}={}", short(oid), escaped(text))).collect::<Vec<_>>().join(",")
+    all.iter()
+        .rev()
+        .map(|(oid, text)| format!("{}={}", short(oid), escaped(text)))
+        .collect::<Vec<_>>()
+        .join(",")
 }
 
 /// Decodes GeneralNames into a list of strings such as `DNS:www.example.org`.
@@ -102,11 +119,17 @@ pub(super) fn one(name: &Element<'_>) -> String {
         0x86 => format!("URI:{}", text()),
         0x87 => format!("IP:{}", address(name.content)),
         0x88 => format!("RID:{}", name.oid()),
-        0xa4 => format!("dirName:{}", name.row().next().map_or_else(String::new, |name| rfc4514_string(&name))),
+        0xa4 => format!(
+            "dirName:{}",
+            name.row().next().map_or_else(String::new, |name| rfc4514_string(&name))
+        ),
         0xa0 => {
             let mut row = name.row();
             let kind = row.take_if(OID).map(|oid| oid.oid()).unwrap_or_default();
-            format!("otherName:{kind};{}", row.next().map_or_else(String::new, |value| colons(value.content)))
+            format!(
+                "otherName:{kind};{}",
+                row.next().map_or_else(String::new, |value| colons(value.content))
+            )
         }
         tag => format!("unknown:{tag:02x};{}", colons(name.content)),
     }
@@ -134,10 +157,14 @@ crate::choices! {
 }
 
 impl Encoding {
-    /// Converts the domain labels of all `DNS:…`, `email:…` and `URI:…` strings within a value to this encoding.
+    /// Converts the domain labels of all `DNS:…`, `email:…` and `URI:…` strings within a value to
+    /// this encoding.
     pub(crate) fn apply(self, value: Value) -> Value {
         match &value {
-            Value::Str(text) if self != Encoding::Ignore && ["DNS:", "email:", "URI:"].iter().any(|kind| text.starts_with(kind)) => {
+            Value::Str(text)
+                if self != Encoding::Ignore
+                    && ["DNS:", "email:", "URI:"].iter().any(|kind| text.starts_with(kind)) =>
+            {
                 let is_within = |c: char| c.is_alphanumeric() || c == '-' || !c.is_ascii();
                 let mut out = String::new();
                 let mut rest = text.as_ref();
@@ -151,16 +178,21 @@ impl Encoding {
                 out.into()
             }
             Value::List(all) => Value::list(all.iter().cloned().map(|one| self.apply(one))),
-            Value::Map(all) => Value::map(all.iter().map(|(name, one)| (name.to_string(), self.apply(one.clone())))),
+            Value::Map(all) => Value::map(
+                all.iter().map(|(name, one)| (name.to_string(), self.apply(one.clone()))),
+            ),
             _ => value,
         }
     }
 
-    /// Converts one domain label to or from Punycode, as this encoding asks. Returns it unchanged if that is not needed or fails.
+    /// Converts one domain label to or from Punycode, as this encoding asks. Returns it unchanged
+    /// if that is not needed or fails.
     fn convert_label(self, label: &str) -> String {
         let other = match (self, label.strip_prefix("xn--")) {
             (Encoding::Unicode, Some(packed)) => punycode::decode(packed).ok(),
-            (Encoding::Idna, None) if !label.is_ascii() => punycode::encode(label).ok().map(|label| format!("xn--{label}")),
+            (Encoding::Idna, None) if !label.is_ascii() => {
+                punycode::encode(label).ok().map(|label| format!("xn--{label}"))
+            }
             _ => None,
         };
         other.unwrap_or_else(|| label.to_string())

@@ -3,7 +3,8 @@
 use crate::certificates::x509::asn1::decode::{colons, number};
 use protocol::value::Value;
 
-/// Converts a decimal serial number to colon-separated hex: `12345` becomes `30:39`. Returns `None` unless it is all digits.
+/// Converts a decimal serial number to colon-separated hex: `12345` becomes `30:39`. Returns `None`
+/// unless it is all digits.
 pub fn written(digits: &str) -> Option<String> {
     if digits.is_empty() || !digits.bytes().all(|digit| digit.is_ascii_digit()) {
         return None;
@@ -24,7 +25,9 @@ pub fn written(digits: &str) -> Option<String> {
 
 /// Parses a serial number in colon-separated hex, such as `30:39`, into a number.
 pub fn read(text: &str) -> Option<Value> {
-    let byte = |part: &str| (1..=2).contains(&part.len()).then(|| u8::from_str_radix(part, 16).ok()).flatten();
+    let byte = |part: &str| {
+        (1..=2).contains(&part.len()).then(|| u8::from_str_radix(part, 16).ok()).flatten()
+    };
     text.split(':').map(byte).collect::<Option<Vec<u8>>>().map(|bytes| number(&bytes))
 }
 
@@ -52,12 +55,25 @@ mod tests {
 
     #[test]
     fn serials_and_parts() {
-        for (digits, text) in [("0", "00"), ("12345", "30:39"), ("18446744073709551616", "01:00:00:00:00:00:00:00:00")] {
+        for (digits, text) in [
+            ("0", "00"),
+            ("12345", "30:39"),
+            ("18446744073709551616", "01:00:00:00:00:00:00:00:00"),
+        ] {
             assert_eq!(written(digits).as_deref(), Some(text));
             assert_eq!(read(text).unwrap().to_string(), digits);
         }
-        assert!(written("-1").is_none() && written("").is_none() && read("1:g").is_none() && read("111").is_none());
-        let text = "x\n-----BEGIN A-----\n1\n-----END A-----\ny\n-----BEGIN B-----\n-----END B-----\n";
-        assert_eq!(parts(text), ["-----BEGIN A-----\n1\n-----END A-----\n", "-----BEGIN B-----\n-----END B-----\n"]);
+        assert!(
+            written("-1").is_none()
+                && written("").is_none()
+                && read("1:g").is_none()
+                && read("111").is_none()
+        );
+        let text =
+            "x\n-----BEGIN A-----\n1\n-----END A-----\ny\n-----BEGIN B-----\n-----END B-----\n";
+        assert_eq!(
+            parts(text),
+            ["-----BEGIN A-----\n1\n-----END A-----\n", "-----BEGIN B-----\n-----END B-----\n"]
+        );
     }
 }

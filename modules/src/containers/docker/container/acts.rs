@@ -34,8 +34,14 @@ pub(super) struct Making<'a> {
 }
 
 impl Job<'_> {
-    /// Creates a container named `called` and connects its networks, without starting it. Returns its ID.
-    pub(super) fn create(&self, called: &str, making: &Making<'_>, host: &mut Host) -> Result<String, ModuleError> {
+    /// Creates a container named `called` and connects its networks, without starting it. Returns
+    /// its ID.
+    pub(super) fn create(
+        &self,
+        called: &str,
+        making: &Making<'_>,
+        host: &mut Host,
+    ) -> Result<String, ModuleError> {
         let args = self.args;
         let mut body = json!({"HostConfig": {}});
         for wish in making.wishes {
@@ -43,9 +49,15 @@ impl Job<'_> {
         }
         making.kept.mount_in(&mut body);
         let name = match &args.image {
-            Some(name) if is_image_id(name) => making.image.and_then(|i| i["Id"].as_str()).unwrap_or(name).to_string(),
+            Some(name) if is_image_id(name) => {
+                making.image.and_then(|i| i["Id"].as_str()).unwrap_or(name).to_string()
+            }
             Some(name) => full_name(name),
-            None => at(making.old, "Config.Image").as_str().or(making.old["Image"].as_str()).unwrap_or_default().to_string(),
+            None => at(making.old, "Config.Image")
+                .as_str()
+                .or(making.old["Image"].as_str())
+                .unwrap_or_default()
+                .to_string(),
         };
         body["Image"] = json!(name);
         if args.detach == Some(false) {
@@ -64,11 +76,25 @@ impl Job<'_> {
         let minor = api_minor(&self.engine, host)?;
         // Older Docker versions accept only one network when creating a container.
         let mut endpoints = serde_json::Map::new();
-        endpoints.extend(networks.iter().find(|n| mode == Some(n.name.as_str())).map(|n| (n.name.clone(), n.endpoint.clone())));
-        if (API_MINOR_ENDPOINT_MAC..API_MINOR_MAC_ON_CONNECT).contains(&minor) && !endpoints.is_empty() {
-            endpoints.extend(networks.iter().filter(|n| !n.endpoint["MacAddress"].is_null()).map(|n| (n.name.clone(), n.endpoint.clone())));
+        endpoints.extend(
+            networks
+                .iter()
+                .find(|n| mode == Some(n.name.as_str()))
+                .map(|n| (n.name.clone(), n.endpoint.clone())),
+        );
+        if (API_MINOR_ENDPOINT_MAC..API_MINOR_MAC_ON_CONNECT).contains(&minor)
+            && !endpoints.is_empty()
+        {
+            endpoints.extend(
+                networks
+                    .iter()
+                    .filter(|n| !n.endpoint["MacAddress"].is_null())
+                    .map(|n| (n.name.clone(), n.endpoint.clone())),
+            );
         }
-        if let Some(address) = body.get_mut("MacAddress").filter(|_| minor >= API_MINOR_ENDPOINT_MAC).map(Json::take) {
+        if let Some(address) =
+            body.get_mut("MacAddress").filter(|_| minor >= API_MINOR_ENDPOINT_MAC).map(Json::take)
+        {
             let first = mode.filter(|mode| *mode != "default").unwrap_or("bridge");
             let endpoint = endpoints.entry(first).or_insert_with(|| json!({}));
             if endpoint["MacAddress"].is_null() {
@@ -88,8 +114,10 @@ impl Job<'_> {
             host.warn(format!("Docker warning: {warning}"));
         }
         let id = made["Id"].as_str().unwrap_or_default().to_string();
-        let joined = host.ask_engine(&self.engine, &format!("/containers/{id}/json"))?.unwrap_or_default();
-        let strict = args.networks.is_some() && self.comparisons.of("networks", Shape::Set) == Strictness::Strict;
+        let joined =
+            host.ask_engine(&self.engine, &format!("/containers/{id}/json"))?.unwrap_or_default();
+        let strict = args.networks.is_some()
+            && self.comparisons.of("networks", Shape::Set) == Strictness::Strict;
         let mut steps = Steps::to(networks, &joined, strict);
         // Networks connected at creation already have their settings, although Docker reports them
         // only once the container runs.
@@ -99,8 +127,15 @@ impl Job<'_> {
         Ok(id)
     }
 
-    /// Applies the differing options to an existing container in place, through Docker's update endpoint.
-    pub(super) fn update(&self, id: &str, differing: &[&Wish], container: &Json, host: &mut Host) -> Result<(), ModuleError> {
+    /// Applies the differing options to an existing container in place, through Docker's update
+    /// endpoint.
+    pub(super) fn update(
+        &self,
+        id: &str,
+        differing: &[&Wish],
+        container: &Json,
+        host: &mut Host,
+    ) -> Result<(), ModuleError> {
         let mut body = json!({});
         for wish in differing {
             put(&mut body, wish.path.trim_start_matches("HostConfig."), wish.sent.clone());
@@ -117,23 +152,40 @@ impl Job<'_> {
         }
         let call = Call::post(format!("/containers/{id}/update"), &body);
         let answer = host.tell_engine(&self.engine, &call)?.unwrap_or_default();
-        for warning in answer.require("Error updating container")?.json()["Warnings"].as_array().into_iter().flatten() {
+        for warning in answer.require("Error updating container")?.json()["Warnings"]
+            .as_array()
+            .into_iter()
+            .flatten()
+        {
             host.warn(format!("Docker warning: {}", warning.as_str().unwrap_or_default()));
         }
         Ok(())
     }
 
-    /// Starts, stops, pauses or unpauses a container to take it from `now` to `after`, or only restarts it if `restart`. Returns true if it
-    /// was started; a restart does not count.
-    pub(super) fn run(&self, id: &str, now: Status, after: Status, restart: bool, host: &mut Host) -> Result<bool, ModuleError> {
+    /// Starts, stops, pauses or unpauses a container to take it from `now` to `after`, or only
+    /// restarts it if `restart`. Returns true if it was started; a restart does not count.
+    pub(super) fn run(
+        &self,
+        id: &str,
+        now: Status,
+        after: Status,
+        restart: bool,
+        host: &mut Host,
+    ) -> Result<bool, ModuleError> {
         let tell = |host: &mut Host, what: &str, doing: &str| {
             let call = Call::new("POST", format!("/containers/{id}/{what}"));
             host.tell_engine(&self.engine, &call)?.map(|a| a.require(doing)).transpose().map(|_| ())
         };
         if restart {
-            let stop = self.args.stop_timeout.map_or(String::new(), |seconds| format!("?t={seconds}"));
-            let call = Call { patience: self.patience(), ..Call::new("POST", format!("/containers/{id}/restart{stop}")) };
-            host.tell_engine(&self.engine, &call)?.map(|a| a.require("Error restarting container")).transpose()?;
+            let stop =
+                self.args.stop_timeout.map_or(String::new(), |seconds| format!("?t={seconds}"));
+            let call = Call {
+                patience: self.patience(),
+                ..Call::new("POST", format!("/containers/{id}/restart{stop}"))
+            };
+            host.tell_engine(&self.engine, &call)?
+                .map(|a| a.require("Error restarting container"))
+                .transpose()?;
             return Ok(false);
         }
         if after == Status::Stopped && now.runs() {
@@ -151,11 +203,20 @@ impl Job<'_> {
         Ok(start)
     }
 
-    /// Waits for a container to exit, and removes it if `cleanup` is set. Returns its exit code and logs.
+    /// Waits for a container to exit, and removes it if `cleanup` is set. Returns its exit code and
+    /// logs.
     pub(super) fn wait(&self, id: &str, host: &mut Host) -> Result<(i64, String), ModuleError> {
-        let call = Call { patience: Some(Duration::ZERO), ..Call::new("POST", format!("/containers/{id}/wait")) };
-        let ended = host.tell_engine(&self.engine, &call)?.unwrap_or_default().require("Error waiting for container")?.json();
-        let container = host.ask_engine(&self.engine, &format!("/containers/{id}/json"))?.unwrap_or_default();
+        let call = Call {
+            patience: Some(Duration::ZERO),
+            ..Call::new("POST", format!("/containers/{id}/wait"))
+        };
+        let ended = host
+            .tell_engine(&self.engine, &call)?
+            .unwrap_or_default()
+            .require("Error waiting for container")?
+            .json();
+        let container =
+            host.ask_engine(&self.engine, &format!("/containers/{id}/json"))?.unwrap_or_default();
         let output = self.output(&container, "", host)?;
         if self.args.cleanup {
             self.remove(&container, host)?;
@@ -163,9 +224,14 @@ impl Job<'_> {
         Ok((ended["StatusCode"].as_i64().unwrap_or(0), output))
     }
 
-    /// Returns a container's logs, stdout before stderr, or a note on why they cannot be read. `more` is appended to the query string, e.g.
-    /// `&tail=10`.
-    pub(super) fn output(&self, container: &Json, more: &str, host: &mut Host) -> Result<String, ModuleError> {
+    /// Returns a container's logs, stdout before stderr, or a note on why they cannot be read.
+    /// `more` is appended to the query string, e.g. `&tail=10`.
+    pub(super) fn output(
+        &self,
+        container: &Json,
+        more: &str,
+        host: &mut Host,
+    ) -> Result<String, ModuleError> {
         let driver = at(container, "HostConfig.LogConfig.Type").as_str().unwrap_or_default();
         if self.args.auto_remove == Some(true) {
             return Ok("Cannot retrieve result as auto_remove is enabled".to_string());
@@ -175,7 +241,10 @@ impl Job<'_> {
         }
         let id = container["Id"].as_str().unwrap_or_default();
         let call = Call::new("GET", format!("/containers/{id}/logs?stdout=1&stderr=1{more}"));
-        let raw = host.question_engine(&self.engine, &call)?.require("Error reading the container's output")?.body;
+        let raw = host
+            .question_engine(&self.engine, &call)?
+            .require("Error reading the container's output")?
+            .body;
         let terminal = at(container, "Config.Tty") == &json!(true);
         let (out, err) = if terminal { (raw, Vec::new()) } else { streams(&raw) };
         Ok(String::from_utf8_lossy(&[out, err].concat()).into_owned())
@@ -193,29 +262,49 @@ impl Job<'_> {
     pub(super) fn stop(&self, id: &str, now: Status, host: &mut Host) -> Result<(), ModuleError> {
         if now == Status::Paused {
             // A paused container cannot handle the stop signal.
-            host.tell_engine(&self.engine, &Call::new("POST", format!("/containers/{id}/unpause")))?;
+            host.tell_engine(
+                &self.engine,
+                &Call::new("POST", format!("/containers/{id}/unpause")),
+            )?;
         }
         let path = if self.args.force_kill {
-            let signal = self.args.kill_signal.as_ref().map_or(String::new(), |signal| format!("?signal={}", escaped(signal)));
+            let signal = self
+                .args
+                .kill_signal
+                .as_ref()
+                .map_or(String::new(), |signal| format!("?signal={}", escaped(signal)));
             format!("/containers/{id}/kill{signal}")
         } else {
-            let time = self.args.stop_timeout.map_or(String::new(), |seconds| format!("?t={seconds}"));
+            let time =
+                self.args.stop_timeout.map_or(String::new(), |seconds| format!("?t={seconds}"));
             format!("/containers/{id}/stop{time}")
         };
         let call = Call { patience: self.patience(), ..Call::new("POST", path) };
         let answer = host.tell_engine(&self.engine, &call)?.unwrap_or_default();
         // 409 means that the container has already exited.
-        if answer.status == 409 { Ok(()) } else { answer.require("Error stopping container").map(|_| ()) }
+        if answer.status == 409 {
+            Ok(())
+        } else {
+            answer.require("Error stopping container").map(|_| ())
+        }
     }
 
-    /// Carries out `state: absent`: records the deletion and removes the container and any leftovers of an interrupted replacement. Does
-    /// nothing if `container` is null.
-    pub(super) fn remove_for_good(&self, container: &Json, host: &mut Host) -> Result<(), ModuleError> {
+    /// Carries out `state: absent`: records the deletion and removes the container and any
+    /// leftovers of an interrupted replacement. Does nothing if `container` is null.
+    pub(super) fn remove_for_good(
+        &self,
+        container: &Json,
+        host: &mut Host,
+    ) -> Result<(), ModuleError> {
         if container.is_null() {
             return Ok(());
         }
         let before = Status::of(container).word();
-        let change = Change::new(Action::Delete, "container", self.args.name.as_str()).field("state", before, Value::Null);
+        let change = Change::new(Action::Delete, "container", self.args.name.as_str()).field(
+            "state",
+            before,
+            Value::Null,
+        );
         host.make_so(change, Value::Null, |host| {
             self.remove(container, host)?;
             self.clear_up(host)
@@ -231,8 +320,13 @@ impl Job<'_> {
         }
         let force = if self.args.force_kill { "&force=1" } else { "" };
         let path = format!("/containers/{id}?v={}{force}", u8::from(!self.args.keep_volumes));
-        let mut answer = host.tell_engine(&self.engine, &Call::new("DELETE", path.as_str()))?.unwrap_or_default();
-        let end = self.args.removal_wait_timeout.map(|seconds| Instant::now() + Duration::from_secs_f64(seconds.max(0.0)));
+        let mut answer = host
+            .tell_engine(&self.engine, &Call::new("DELETE", path.as_str()))?
+            .unwrap_or_default();
+        let end = self
+            .args
+            .removal_wait_timeout
+            .map(|seconds| Instant::now() + Duration::from_secs_f64(seconds.max(0.0)));
         // Docker returns 409 if removal is already in progress (`auto_remove`), and 404 if it has
         // finished.
         loop {
@@ -245,7 +339,10 @@ impl Job<'_> {
                 return Ok(());
             }
             if end.is_some_and(|end| Instant::now() > end) {
-                return Err(ModuleError::failed(format!("Timeout while waiting for container '{}' to be removed", self.args.name)));
+                return Err(ModuleError::failed(format!(
+                    "Timeout while waiting for container '{}' to be removed",
+                    self.args.name
+                )));
             }
             host.pause(Duration::from_millis(200))?;
         }
@@ -260,13 +357,29 @@ impl Job<'_> {
             match health["Status"].as_str() {
                 Some("healthy") => return Ok(()),
                 _ if at(&container, "State.Running") != &json!(true) => {
-                    return Err(Failure::new(format!("Unexpected state: the container {} does not run", self.args.name)).into());
+                    return Err(Failure::new(format!(
+                        "Unexpected state: the container {} does not run",
+                        self.args.name
+                    ))
+                    .into());
                 }
-                None | Some("none") => return Err(Failure::new(format!("the container {} has no health check", self.args.name)).into()),
+                None | Some("none") => {
+                    return Err(Failure::new(format!(
+                        "the container {} has no health check",
+                        self.args.name
+                    ))
+                    .into());
+                }
                 Some(status) if end.is_some_and(|end| Instant::now() > end) => {
-                    let message =
-                        format!("Timeout of {limit:.0} seconds exceeded while waiting for container '{}': it is {status}", self.args.name);
-                    let log = health["Log"].as_array().and_then(|log| log.last()).map(|last| last["Output"].clone()).unwrap_or_default();
+                    let message = format!(
+                        "Timeout of {limit:.0} seconds exceeded while waiting for container '{}': it is {status}",
+                        self.args.name
+                    );
+                    let log = health["Log"]
+                        .as_array()
+                        .and_then(|log| log.last())
+                        .map(|last| last["Output"].clone())
+                        .unwrap_or_default();
                     return Err(Failure::new(message).with("last_check", value(&log)).into());
                 }
                 Some(_) => host.pause(Duration::from_millis(300))?,

@@ -13,7 +13,8 @@ pub(super) struct Comparisons {
 }
 
 impl Comparisons {
-    /// Parses and validates `comparisons`, together with the older `ignore_image` and `purge_networks`.
+    /// Parses and validates `comparisons`, together with the older `ignore_image` and
+    /// `purge_networks`.
     pub(super) fn read(args: &Args) -> Result<Comparisons, ModuleError> {
         let mut read = Comparisons::default();
         let declared = Args::declared();
@@ -23,18 +24,29 @@ impl Comparisons {
                 "strict" => Strictness::Strict,
                 "ignore" => Strictness::Ignore,
                 "allow_more_present" if key != "*" => Strictness::AllowMorePresent,
-                _ => return Err(ModuleError::failed(format!("Unknown comparison mode '{word}' of '{key}'!"))),
+                _ => {
+                    return Err(ModuleError::failed(format!(
+                        "Unknown comparison mode '{word}' of '{key}'!"
+                    )));
+                }
             };
             if key == "*" {
                 read.all = Some(strictness);
                 continue;
             }
-            let name = declared.iter().find(|a| a.name == key || a.aliases.contains(&key.as_str())).map(|a| a.name);
-            let name = name.ok_or_else(|| ModuleError::failed(format!("Unknown module option '{key}' in comparisons!")))?;
+            let name = declared
+                .iter()
+                .find(|a| a.name == key || a.aliases.contains(&key.as_str()))
+                .map(|a| a.name);
+            let name = name.ok_or_else(|| {
+                ModuleError::failed(format!("Unknown module option '{key}' in comparisons!"))
+            })?;
             if strictness == Strictness::AllowMorePresent
                 && declared.iter().any(|a| a.name == name && is_scalar(a.kind) && name != "command")
             {
-                let message = format!("Option '{key}' is a value and not a set/list/dict, so its comparison cannot be {word}");
+                let message = format!(
+                    "Option '{key}' is a value and not a set/list/dict, so its comparison cannot be {word}"
+                );
                 return Err(ModuleError::failed(message));
             }
             read.each.push((name, strictness));
@@ -48,9 +60,11 @@ impl Comparisons {
         Ok(read)
     }
 
-    /// Returns how strictly an option is compared: by its own entry, else by `*`, else by its default.
+    /// Returns how strictly an option is compared: by its own entry, else by `*`, else by its
+    /// default.
     pub(super) fn of(&self, option: &str, shape: Shape) -> Strictness {
-        let own = self.each.iter().find(|(name, _)| *name == option).map(|(_, strictness)| *strictness);
+        let own =
+            self.each.iter().find(|(name, _)| *name == option).map(|(_, strictness)| *strictness);
         // A different stop timeout alone does not justify recreating the container.
         let usual = if option == "stop_timeout" { Strictness::Ignore } else { shape.usual() };
         own.or(self.all).unwrap_or(usual)

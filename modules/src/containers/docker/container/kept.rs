@@ -27,8 +27,8 @@ pub(super) struct Kept {
 }
 
 impl Kept {
-    /// Works out which mounts and networks a recreated container takes over from `old`. If `old` is null, it has only the `wanted`
-    /// networks.
+    /// Works out which mounts and networks a recreated container takes over from `old`. If `old` is
+    /// null, it has only the `wanted` networks.
     pub(super) fn of(
         args: &Args,
         old: &Json,
@@ -61,15 +61,25 @@ impl Kept {
         Ok(kept)
     }
 
-    /// Sorts the old container's mounts at paths not in `taken` into those carried over and those left behind. Anonymous volumes and mounts
-    /// at the image's volume paths are carried over by default, as Compose does.
+    /// Sorts the old container's mounts at paths not in `taken` into those carried over and those
+    /// left behind. Anonymous volumes and mounts at the image's volume paths are carried over by
+    /// default, as Compose does.
     fn mount(&mut self, args: &Args, old: &Json, taken: &[String], comparisons: &Comparisons) {
-        let strict = |option: &str, given: bool| given && comparisons.of(option, Shape::Set) == Strictness::Strict;
-        let exact = strict("volumes", args.volumes.is_some()) || strict("mounts", args.mounts.is_some());
+        let strict = |option: &str, given: bool| {
+            given && comparisons.of(option, Shape::Set) == Strictness::Strict
+        };
+        let exact =
+            strict("volumes", args.volumes.is_some()) || strict("mounts", args.mounts.is_some());
         for mount in at(old, "Mounts").as_array().into_iter().flatten() {
             let is_volume = mount["Type"] == "volume";
-            let source = mount[if is_volume { "Name" } else { "Source" }].as_str().unwrap_or_default();
-            let Some(place) = mount["Destination"].as_str().filter(|place| !taken.iter().any(|other| other == place)) else { continue };
+            let source =
+                mount[if is_volume { "Name" } else { "Source" }].as_str().unwrap_or_default();
+            let Some(place) = mount["Destination"]
+                .as_str()
+                .filter(|place| !taken.iter().any(|other| other == place))
+            else {
+                continue;
+            };
             if source.is_empty() || !is_volume && mount["Type"] != "bind" {
                 continue;
             }
@@ -84,10 +94,13 @@ impl Kept {
         }
     }
 
-    /// Carries over the old container's networks, aliases and static addresses, by which others find it, unless `strict`. The task's
-    /// settings win.
+    /// Carries over the old container's networks, aliases and static addresses, by which others
+    /// find it, unless `strict`. The task's settings win.
     fn join(&mut self, old: &Json, mode: Option<&str>, strict: bool) {
-        let Some(there) = at(old, "NetworkSettings.Networks").as_object().filter(|_| !strict) else { return };
+        let Some(there) = at(old, "NetworkSettings.Networks").as_object().filter(|_| !strict)
+        else {
+            return;
+        };
         let id = old["Id"].as_str().unwrap_or_default();
         for network in &mut self.networks {
             if let Some(endpoint) = there.get(&network.name) {
@@ -103,10 +116,17 @@ impl Kept {
         if mode.is_some_and(|mode| !own(mode)) {
             return;
         }
-        let first = at(old, "HostConfig.NetworkMode").as_str().filter(|mode| own(mode)).unwrap_or_default();
-        let is_first =
-            |name: &str| name == first || there[name]["NetworkID"] == first || name == "bridge" && matches!(first, "default" | "");
-        let others: Vec<_> = there.iter().filter(|(name, _)| !self.networks.iter().any(|known| known.name == **name)).collect();
+        let first =
+            at(old, "HostConfig.NetworkMode").as_str().filter(|mode| own(mode)).unwrap_or_default();
+        let is_first = |name: &str| {
+            name == first
+                || there[name]["NetworkID"] == first
+                || name == "bridge" && matches!(first, "default" | "")
+        };
+        let others: Vec<_> = there
+            .iter()
+            .filter(|(name, _)| !self.networks.iter().any(|known| known.name == **name))
+            .collect();
         for (name, endpoint) in others {
             match (is_first(name), mode) {
                 // Skip the primary network if the task replaces it or it is the default bridge.
@@ -145,16 +165,27 @@ pub(super) fn is_unnamed(volume: &str) -> bool {
 /// `mounts` or `volumes_from`.
 fn places(args: &Args, engine: &Engine, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let volumes = args.volumes.iter().flatten().filter_map(|volume| volume.split(':').nth(1));
-    let tmpfs = args.tmpfs.iter().flatten().map(|tmpfs| tmpfs.split(':').next().unwrap_or_default());
-    let mut places: Vec<String> = volumes.chain(tmpfs).map(|place| without_trailing_slash(place).to_string()).collect();
+    let tmpfs =
+        args.tmpfs.iter().flatten().map(|tmpfs| tmpfs.split(':').next().unwrap_or_default());
+    let mut places: Vec<String> =
+        volumes.chain(tmpfs).map(|place| without_trailing_slash(place).to_string()).collect();
     for mount in args.mounts.iter().flatten() {
-        let named = part(mount, "source").is_some() || part(mount, "type").is_some_and(|kind| text(kind) != "volume");
-        places.extend(part(mount, "target").filter(|_| named).map(|place| without_trailing_slash(&text(place)).to_string()));
+        let named = part(mount, "source").is_some()
+            || part(mount, "type").is_some_and(|kind| text(kind) != "volume");
+        places.extend(
+            part(mount, "target")
+                .filter(|_| named)
+                .map(|place| without_trailing_slash(&text(place)).to_string()),
+        );
     }
     for other in args.volumes_from.iter().flatten() {
-        if let Other::There(other) | Other::ToCome(other) = others::find(other.split(':').next().unwrap_or_default(), engine, host)? {
+        if let Other::There(other) | Other::ToCome(other) =
+            others::find(other.split(':').next().unwrap_or_default(), engine, host)?
+        {
             let mounts = at(&other, "Mounts").as_array().cloned().unwrap_or_default();
-            places.extend(mounts.iter().filter_map(|mount| mount["Destination"].as_str().map(str::to_string)));
+            places.extend(
+                mounts.iter().filter_map(|mount| mount["Destination"].as_str().map(str::to_string)),
+            );
         }
     }
     Ok(places)
@@ -165,8 +196,8 @@ fn without_trailing_slash(place: &str) -> &str {
     if place.len() > 1 { place.trim_end_matches('/') } else { place }
 }
 
-/// Returns the user-set part of a network endpoint (static addresses, links, driver options, aliases), without what Docker assigned to the
-/// container `id`.
+/// Returns the user-set part of a network endpoint (static addresses, links, driver options,
+/// aliases), without what Docker assigned to the container `id`.
 pub(crate) fn settings(endpoint: &Json, id: &str) -> Json {
     let mut out = json!({});
     for key in ["IPAMConfig", "Links", "DriverOpts"] {
@@ -176,8 +207,13 @@ pub(crate) fn settings(endpoint: &Json, id: &str) -> Json {
     }
     // Docker adds the container's short ID as an alias.
     let is_own = |alias: &str| alias.len() == 12 && id.starts_with(alias);
-    let aliases: Vec<&str> =
-        endpoint["Aliases"].as_array().into_iter().flatten().filter_map(Json::as_str).filter(|alias| !is_own(alias)).collect();
+    let aliases: Vec<&str> = endpoint["Aliases"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(Json::as_str)
+        .filter(|alias| !is_own(alias))
+        .collect();
     if !aliases.is_empty() {
         out["Aliases"] = json!(aliases);
     }

@@ -385,7 +385,8 @@ mod tests {
     #[test]
     fn older_words_for_comparisons() {
         let of = |given: Json| {
-            let args = Args::parse("docker_container", Value::from_json(&given).as_map().unwrap()).unwrap();
+            let args = Args::parse("docker_container", Value::from_json(&given).as_map().unwrap())
+                .unwrap();
             let read = comparisons::Comparisons::read(&args).unwrap();
             (read.of("image", Shape::Value), read.of("networks", Shape::Set))
         };
@@ -400,24 +401,43 @@ mod tests {
             ("/version", "200 OK", &json!({"ApiVersion": version}).to_string()),
             ("/images/box%3A1/json", "200 OK", r#"{"Id": "sha256:1", "Config": {}}"#),
             ("/containers/create?name=web", "201 Created", r#"{"Id": "c1"}"#),
-            ("/containers/c1/json", "200 OK", r#"{"Id": "c1", "Name": "/web", "State": {"Status": "created"}}"#),
+            (
+                "/containers/c1/json",
+                "200 OK",
+                r#"{"Id": "c1", "Name": "/web", "State": {"Status": "created"}}"#,
+            ),
             ("/containers/c1/start", "204 No Content", ""),
             ("/networks/back/connect", "200 OK", ""),
         ]);
-        let args = crate::tests::bench::merged(json!({"name": "web", "image": "box:1", "docker_host": server.url}), &more);
+        let args = crate::tests::bench::merged(
+            json!({"name": "web", "image": "box:1", "docker_host": server.url}),
+            &more,
+        );
         Bench::new().run(true, &MODULE, args).result.expect("it is made");
-        let made = server.seen().into_iter().find(|request| request.starts_with("POST /containers/create")).expect("it is made");
+        let made = server
+            .seen()
+            .into_iter()
+            .find(|request| request.starts_with("POST /containers/create"))
+            .expect("it is made");
         serde_json::from_str(made.split_once("\r\n\r\n").expect("a body").1).expect("JSON")
     }
 
     #[test]
     fn hardware_addresses_stand_where_the_engine_reads_them() {
         let own = json!({"mac_address": "02:42:ac:11:00:09"});
-        let endpoint = |body: &Json, network: &str| body["NetworkingConfig"]["EndpointsConfig"][network]["MacAddress"].clone();
+        let endpoint = |body: &Json, network: &str| {
+            body["NetworkingConfig"]["EndpointsConfig"][network]["MacAddress"].clone()
+        };
         let old = sent("1.41", own.clone());
-        assert_eq!((&old["MacAddress"], endpoint(&old, "bridge")), (&own["mac_address"], Json::Null));
+        assert_eq!(
+            (&old["MacAddress"], endpoint(&old, "bridge")),
+            (&own["mac_address"], Json::Null)
+        );
         let new = sent("1.52", own.clone());
-        assert_eq!((&new["MacAddress"], endpoint(&new, "bridge")), (&Json::Null, own["mac_address"].clone()));
+        assert_eq!(
+            (&new["MacAddress"], endpoint(&new, "bridge")),
+            (&Json::Null, own["mac_address"].clone())
+        );
         // Before API 1.54, the MAC address for an additional network takes effect only at creation.
         let networks = json!({"networks": [{"name": "front"}, {"name": "back", "mac_address": "02:42:ac:11:00:0a"}]});
         assert_eq!(endpoint(&sent("1.52", networks.clone()), "back"), "02:42:ac:11:00:0a");

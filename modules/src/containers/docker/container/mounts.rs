@@ -8,7 +8,9 @@ use serde_json::{Value as Json, json};
 
 /// Converts one entry of `mounts` to a mount of Docker's API.
 pub(super) fn mount(given: &Map) -> Result<Json, ModuleError> {
-    let target = part(given, "target").map(text).ok_or_else(|| Failure::new("mounts: `target` is needed"))?;
+    let target = part(given, "target")
+        .map(text)
+        .ok_or_else(|| Failure::new("mounts: `target` is needed"))?;
     let kind = part(given, "type").map_or_else(|| "volume".to_string(), text);
     if !["bind", "npipe", "tmpfs", "volume", "cluster", "image"].contains(&kind.as_str()) {
         return Err(ModuleError::failed(format!(
@@ -21,7 +23,11 @@ pub(super) fn mount(given: &Map) -> Result<Json, ModuleError> {
         ("consistency", "Consistency", ""),
         ("propagation", "BindOptions.Propagation", "bind"),
         ("volume_driver", "VolumeOptions.DriverConfig.Name", "volume"),
-        ("subpath", if kind == "image" { "ImageOptions.Subpath" } else { "VolumeOptions.Subpath" }, "volume image"),
+        (
+            "subpath",
+            if kind == "image" { "ImageOptions.Subpath" } else { "VolumeOptions.Subpath" },
+            "volume image",
+        ),
     ] {
         if let Some(value) = option_for_type(given, name, needs, &kind)? {
             super::put(&mut out, path, json!(text(value)));
@@ -36,37 +42,62 @@ pub(super) fn mount(given: &Map) -> Result<Json, ModuleError> {
         ("no_copy", "VolumeOptions.NoCopy", "volume"),
     ] {
         if let Some(value) = option_for_type(given, name, needs, &kind)? {
-            let truth = bool::from_value(value).map_err(|why| ModuleError::failed(format!("mounts: {name} {why}")))?;
+            let truth = bool::from_value(value)
+                .map_err(|why| ModuleError::failed(format!("mounts: {name} {why}")))?;
             super::put(&mut out, path, json!(truth));
         }
     }
-    for (name, path) in [("labels", "VolumeOptions.Labels"), ("volume_options", "VolumeOptions.DriverConfig.Options")] {
+    for (name, path) in [
+        ("labels", "VolumeOptions.Labels"),
+        ("volume_options", "VolumeOptions.DriverConfig.Options"),
+    ] {
         if let Some(map) = option_for_type(given, name, "volume", &kind)?.and_then(Value::as_map) {
             super::put(&mut out, path, texts(map));
         }
     }
     if let Some(size) = option_for_type(given, "tmpfs_size", "tmpfs", &kind)? {
-        super::put(&mut out, "TmpfsOptions.SizeBytes", json!(bytes("mounts: tmpfs_size", &text(size))?));
+        super::put(
+            &mut out,
+            "TmpfsOptions.SizeBytes",
+            json!(bytes("mounts: tmpfs_size", &text(size))?),
+        );
     }
     if let Some(mode) = option_for_type(given, "tmpfs_mode", "tmpfs", &kind)? {
-        let bits = u32::from_str_radix(&text(mode), 8).map_err(|_| Failure::new("mounts: tmpfs_mode must be an octal number"))?;
+        let bits = u32::from_str_radix(&text(mode), 8)
+            .map_err(|_| Failure::new("mounts: tmpfs_mode must be an octal number"))?;
         super::put(&mut out, "TmpfsOptions.Mode", json!(bits));
     }
-    if let Some(options) = option_for_type(given, "tmpfs_options", "tmpfs", &kind)?.and_then(Value::as_list) {
+    if let Some(options) =
+        option_for_type(given, "tmpfs_options", "tmpfs", &kind)?.and_then(Value::as_list)
+    {
         let pairs = options.iter().filter_map(Value::as_map).flatten();
-        let words: Vec<Json> =
-            pairs.map(|(k, v)| if matches!(v, Value::Null) { json!([k.to_string()]) } else { json!([k.to_string(), text(v)]) }).collect();
+        let words: Vec<Json> = pairs
+            .map(|(k, v)| {
+                if matches!(v, Value::Null) {
+                    json!([k.to_string()])
+                } else {
+                    json!([k.to_string(), text(v)])
+                }
+            })
+            .collect();
         super::put(&mut out, "TmpfsOptions.Options", Json::Array(words));
     }
     Ok(out)
 }
 
-/// Returns the mount option `name`, if given. Fails if the mount's type `kind` is not among the space-separated `kinds`; empty `kinds`
-/// allows any.
-fn option_for_type<'a>(given: &'a Map, name: &str, kinds: &str, kind: &str) -> Result<Option<&'a Value>, ModuleError> {
+/// Returns the mount option `name`, if given. Fails if the mount's type `kind` is not among the
+/// space-separated `kinds`; empty `kinds` allows any.
+fn option_for_type<'a>(
+    given: &'a Map,
+    name: &str,
+    kinds: &str,
+    kind: &str,
+) -> Result<Option<&'a Value>, ModuleError> {
     let Some(value) = part(given, name) else { return Ok(None) };
     if !kinds.is_empty() && !kinds.split(' ').any(|k| k == kind) {
-        return Err(ModuleError::failed(format!("{name} cannot be specified for mount of type \"{kind}\" (needs type {kinds:?})")));
+        return Err(ModuleError::failed(format!(
+            "{name} cannot be specified for mount of type \"{kind}\" (needs type {kinds:?})"
+        )));
     }
     Ok(Some(value))
 }
@@ -79,15 +110,23 @@ mod tests {
     fn kinds_of_mounts() {
         let of = |json: Json| mount(Value::from_json(&json).as_map().unwrap()).map_err(|_| ());
         assert_eq!(
-            of(json!({"type": "bind", "source": "/a", "target": "/b", "read_only": "yes", "propagation": "rslave"})),
-            Ok(json!({"Type": "bind", "Target": "/b", "Source": "/a", "BindOptions": {"Propagation": "rslave"}, "ReadOnly": true}))
+            of(
+                json!({"type": "bind", "source": "/a", "target": "/b", "read_only": "yes", "propagation": "rslave"})
+            ),
+            Ok(
+                json!({"Type": "bind", "Target": "/b", "Source": "/a", "BindOptions": {"Propagation": "rslave"}, "ReadOnly": true})
+            )
         );
         assert_eq!(
             of(json!({"type": "tmpfs", "target": "/t", "tmpfs_size": "1M", "tmpfs_mode": "1777"})),
-            Ok(json!({"Type": "tmpfs", "Target": "/t", "TmpfsOptions": {"SizeBytes": 1 << 20, "Mode": 0o1777}}))
+            Ok(
+                json!({"Type": "tmpfs", "Target": "/t", "TmpfsOptions": {"SizeBytes": 1 << 20, "Mode": 0o1777}})
+            )
         );
         assert_eq!(
-            of(json!({"target": "/v", "source": "data", "volume_driver": "local", "labels": {"a": 1}})),
+            of(
+                json!({"target": "/v", "source": "data", "volume_driver": "local", "labels": {"a": 1}})
+            ),
             Ok(json!({"Type": "volume", "Target": "/v", "Source": "data",
                 "VolumeOptions": {"DriverConfig": {"Name": "local"}, "Labels": {"a": "1"}}}))
         );

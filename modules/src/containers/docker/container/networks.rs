@@ -24,18 +24,24 @@ pub(super) struct Wanted {
 pub(super) fn wanted(args: &Args) -> Result<Vec<Wanted>, ModuleError> {
     let mut all = Vec::new();
     for map in args.networks.iter().flatten() {
-        let name = part(map, "name").map(text).ok_or_else(|| Failure::new("networks: `name` is needed"))?;
+        let name = part(map, "name")
+            .map(text)
+            .ok_or_else(|| Failure::new("networks: `name` is needed"))?;
         let list = |key: &str| part(map, key).map(Vec::<String>::from_value).transpose();
         let mut endpoint = json!({});
-        for (key, path) in
-            [("ipv4_address", "IPAMConfig.IPv4Address"), ("ipv6_address", "IPAMConfig.IPv6Address"), ("mac_address", "MacAddress")]
-        {
+        for (key, path) in [
+            ("ipv4_address", "IPAMConfig.IPv4Address"),
+            ("ipv6_address", "IPAMConfig.IPv6Address"),
+            ("mac_address", "MacAddress"),
+        ] {
             if let Some(value) = part(map, key) {
                 super::put(&mut endpoint, path, json!(text(value)));
             }
         }
         for (key, path) in [("aliases", "Aliases"), ("links", "Links")] {
-            if let Some(names) = list(key).map_err(|why| ModuleError::failed(format!("networks: {key} {why}")))? {
+            if let Some(names) =
+                list(key).map_err(|why| ModuleError::failed(format!("networks: {key} {why}")))?
+            {
                 endpoint[path] = json!(names);
             }
         }
@@ -60,22 +66,31 @@ impl Steps {
         self.leave.is_empty() && self.join.is_empty()
     }
 
-    /// Returns the networks to leave and join so that an existing container matches the task, honouring `comparisons`.
-    pub(super) fn between(args: &Args, wanted: &[Wanted], container: &Json, comparisons: &Comparisons) -> Steps {
+    /// Returns the networks to leave and join so that an existing container matches the task,
+    /// honouring `comparisons`.
+    pub(super) fn between(
+        args: &Args,
+        wanted: &[Wanted],
+        container: &Json,
+        comparisons: &Comparisons,
+    ) -> Steps {
         let strictness = comparisons.of("networks", Shape::Set);
-        if args.networks.is_none() && strictness != Strictness::Strict || strictness == Strictness::Ignore {
+        if args.networks.is_none() && strictness != Strictness::Strict
+            || strictness == Strictness::Ignore
+        {
             return Steps::default();
         }
         Steps::to(wanted, container, strictness == Strictness::Strict && args.networks.is_some())
     }
 
-    /// Returns the steps that connect a container to the `wanted` networks, reconnecting where settings differ; `only` also disconnects it
-    /// from all others.
+    /// Returns the steps that connect a container to the `wanted` networks, reconnecting where
+    /// settings differ; `only` also disconnects it from all others.
     pub(super) fn to(wanted: &[Wanted], container: &Json, only: bool) -> Steps {
         let mut steps = Steps::default();
         // A container that shares the network stack of another container or the host has no
         // networks of its own.
-        let there = at(container, "NetworkSettings.Networks").as_object().cloned().unwrap_or_default();
+        let there =
+            at(container, "NetworkSettings.Networks").as_object().cloned().unwrap_or_default();
         steps.shown.0 = there.keys().cloned().collect();
         steps.shown.1 = steps.shown.0.clone();
         for network in wanted {
@@ -92,7 +107,8 @@ impl Steps {
             }
         }
         if only {
-            let others = there.keys().filter(|name| !wanted.iter().any(|w| w.name == **name)).cloned();
+            let others =
+                there.keys().filter(|name| !wanted.iter().any(|w| w.name == **name)).cloned();
             steps.leave.extend(others);
             steps.shown.1.retain(|name| wanted.iter().any(|w| w.name == *name));
         }
@@ -100,7 +116,12 @@ impl Steps {
     }
 
     /// Carries out the steps: disconnects the container from `leave`, then connects it to `join`.
-    pub(super) fn take(&self, id: &str, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
+    pub(super) fn take(
+        &self,
+        id: &str,
+        engine: &Engine,
+        host: &mut Host,
+    ) -> Result<(), ModuleError> {
         for name in &self.leave {
             leave(name, id, engine, host)?;
         }
@@ -121,9 +142,18 @@ fn endpoint_matches(wanted: &Json, there: &Json) -> bool {
             same(at(there, path)) || same(at(there, actual))
         }
     };
-    let names = |json: &Json| json.as_array().into_iter().flatten().filter_map(Json::as_str).map(str::to_string).collect::<Vec<_>>();
-    let holds = |key: &str| names(&wanted[key]).iter().all(|name| names(&there[key]).contains(name));
-    let mac = |json: &Json| json["MacAddress"].as_str().map(|mac| mac.to_lowercase().replace('-', ":"));
+    let names = |json: &Json| {
+        json.as_array()
+            .into_iter()
+            .flatten()
+            .filter_map(Json::as_str)
+            .map(str::to_string)
+            .collect::<Vec<_>>()
+    };
+    let holds =
+        |key: &str| names(&wanted[key]).iter().all(|name| names(&there[key]).contains(name));
+    let mac =
+        |json: &Json| json["MacAddress"].as_str().map(|mac| mac.to_lowercase().replace('-', ":"));
     address("IPAMConfig.IPv4Address", "IPAddress")
         && address("IPAMConfig.IPv6Address", "GlobalIPv6Address")
         && holds("Aliases")
@@ -139,8 +169,14 @@ fn same_address(a: &str, b: &str) -> bool {
 }
 
 /// Disconnects a container from a network.
-pub(super) fn leave(name: &str, id: &str, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
-    let call = Call::post(format!("/networks/{}/disconnect", escaped(name)), &json!({"Container": id}));
+pub(super) fn leave(
+    name: &str,
+    id: &str,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let call =
+        Call::post(format!("/networks/{}/disconnect", escaped(name)), &json!({"Container": id}));
     host.tell_engine(engine, &call)?
         .map(|a| a.require(&format!("Error disconnecting container from network {name}")))
         .transpose()
@@ -155,9 +191,14 @@ fn join(network: &Wanted, id: &str, engine: &Engine, host: &mut Host) -> Result<
     host.tell_engine(engine, &call)?.map(|a| a.require(&doing)).transpose().map(|_| ())
 }
 
-/// Returns the host address for published ports that name none: `default_host_ip`, else the first binding address set on a bridge network,
-/// else `0.0.0.0`. Empty if no ports are published.
-pub(super) fn default_ip(args: &Args, wanted: &[Wanted], engine: &Engine, host: &mut Host) -> Result<String, ModuleError> {
+/// Returns the host address for published ports that name none: `default_host_ip`, else the first
+/// binding address set on a bridge network, else `0.0.0.0`. Empty if no ports are published.
+pub(super) fn default_ip(
+    args: &Args,
+    wanted: &[Wanted],
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<String, ModuleError> {
     if args.published_ports.is_none() {
         return Ok(String::new());
     }
@@ -170,8 +211,12 @@ pub(super) fn default_ip(args: &Args, wanted: &[Wanted], engine: &Engine, host: 
         if host.remembered("network", name).is_some() {
             continue;
         }
-        let network = host.ask_engine(engine, &format!("/networks/{}", escaped(name)))?.unwrap_or_default();
-        let option = network.get("Options").and_then(|o| o.get("com.docker.network.bridge.host_binding_ipv4")).and_then(Json::as_str);
+        let network =
+            host.ask_engine(engine, &format!("/networks/{}", escaped(name)))?.unwrap_or_default();
+        let option = network
+            .get("Options")
+            .and_then(|o| o.get("com.docker.network.bridge.host_binding_ipv4"))
+            .and_then(Json::as_str);
         if let Some(ip) = option.filter(|_| network["Driver"] == "bridge") {
             return Ok(ip.to_string());
         }
@@ -181,14 +226,19 @@ pub(super) fn default_ip(args: &Args, wanted: &[Wanted], engine: &Engine, host: 
 
 /// Returns `network_mode`, defaulting to the first network's name with `networks_cli_compatible`.
 pub(super) fn mode(args: &Args) -> Option<String> {
-    let first = args.networks.as_ref().filter(|_| args.networks_cli_compatible).and_then(|n| n.first());
+    let first =
+        args.networks.as_ref().filter(|_| args.networks_cli_compatible).and_then(|n| n.first());
     args.network_mode.clone().or_else(|| first.and_then(|map| part(map, "name").map(text)))
 }
 
 /// Predicts, for a plan, the container's map from network name to endpoint settings.
 pub(super) fn foreseen(wanted: &[Wanted], mode: Option<&str>) -> Value {
-    let plain = mode.filter(|m| !m.starts_with("container:")).map(|m| if m == "default" { "bridge" } else { m });
-    let first = plain.or(wanted.is_empty().then_some("bridge")).map(|name| (name.to_string(), Value::map::<&str>([])));
+    let plain = mode
+        .filter(|m| !m.starts_with("container:"))
+        .map(|m| if m == "default" { "bridge" } else { m });
+    let first = plain
+        .or(wanted.is_empty().then_some("bridge"))
+        .map(|name| (name.to_string(), Value::map::<&str>([])));
     let others = wanted.iter().map(|w| (w.name.clone(), Value::from_json(&w.endpoint)));
     Value::map(first.into_iter().chain(others))
 }
@@ -199,8 +249,7 @@ mod tests {
 
     #[test]
     fn connections_that_are_as_wanted() {
-        let there =
-            json!({"IPAMConfig": {"IPv4Address": "10.0.0.2"}, "Aliases": ["web", "abc"], "Links": null, "GlobalIPv6Address": "fd00::1"});
+        let there = json!({"IPAMConfig": {"IPv4Address": "10.0.0.2"}, "Aliases": ["web", "abc"], "Links": null, "GlobalIPv6Address": "fd00::1"});
         for (wanted, met) in [
             (json!({}), true),
             (json!({"IPAMConfig": {"IPv4Address": "10.0.0.2"}}), true),

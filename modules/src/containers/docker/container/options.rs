@@ -66,14 +66,27 @@ struct Wishes<'a> {
 impl Wishes<'_> {
     /// Returns the container's current value for this path of a create request.
     fn there(&self, path: &str) -> Json {
-        let path = if path.starts_with("HostConfig.") { path.to_string() } else { format!("Config.{path}") };
+        let path = if path.starts_with("HostConfig.") {
+            path.to_string()
+        } else {
+            format!("Config.{path}")
+        };
         at(self.container, &path).clone()
     }
 
     /// Adds an option to compare, with its wanted value and the container's current one.
     fn add(&mut self, option: &'static str, path: &'static str, shape: Shape, wanted: Json) {
         let there = self.there(path);
-        self.all.push(Wish { option, path, sent: wanted.clone(), wanted, there, shape, in_place: false, to_come: None });
+        self.all.push(Wish {
+            option,
+            path,
+            sent: wanted.clone(),
+            wanted,
+            there,
+            shape,
+            in_place: false,
+            to_come: None,
+        });
     }
 
     /// Adds a scalar option, if the task gives it.
@@ -94,7 +107,13 @@ impl Wishes<'_> {
     }
 
     /// Adds a list or set option, if the task gives it.
-    fn list(&mut self, option: &'static str, path: &'static str, shape: Shape, wanted: Option<&Vec<String>>) {
+    fn list(
+        &mut self,
+        option: &'static str,
+        path: &'static str,
+        shape: Shape,
+        wanted: Option<&Vec<String>>,
+    ) {
         if let Some(wanted) = wanted {
             self.add(option, path, shape, json!(wanted));
         }
@@ -107,7 +126,8 @@ impl Wishes<'_> {
         }
     }
 
-    /// Adds a namespace option such as `pid_mode`, if given. A shared container matches by name or ID.
+    /// Adds a namespace option such as `pid_mode`, if given. A shared container matches by name or
+    /// ID.
     fn shared(&mut self, option: &'static str, path: &'static str, namespace: Option<&Namespace>) {
         let Some(namespace) = namespace else { return };
         self.add(option, path, Shape::Value, json!(namespace.mode));
@@ -125,8 +145,13 @@ impl Wishes<'_> {
     }
 }
 
-/// Returns every option that the task sets, with wanted and current value, except image, networks and state.
-pub(super) fn wishes(args: &Args, ground: &Ground<'_>, host: &mut Host) -> Result<Vec<Wish>, ModuleError> {
+/// Returns every option that the task sets, with wanted and current value, except image, networks
+/// and state.
+pub(super) fn wishes(
+    args: &Args,
+    ground: &Ground<'_>,
+    host: &mut Host,
+) -> Result<Vec<Wish>, ModuleError> {
     let mut wishes = Wishes { container: ground.container, all: Vec::new() };
     add_process_options(args, &mut wishes)?;
     limits(args, &mut wishes)?;
@@ -136,7 +161,9 @@ pub(super) fn wishes(args: &Args, ground: &Ground<'_>, host: &mut Host) -> Resul
     add_storage_options(args, &mut wishes, ground, host)?;
     // If an earlier task in the plan changed the container, compare with the planned values.
     for wish in &mut wishes.all {
-        if let Some(planned) = ground.container.get("Planned").and_then(|planned| planned.get(wish.path)) {
+        if let Some(planned) =
+            ground.container.get("Planned").and_then(|planned| planned.get(wish.path))
+        {
             wish.there = planned.clone();
         }
     }
@@ -149,12 +176,17 @@ fn add_process_options(args: &Args, wishes: &mut Wishes<'_>) -> Result<(), Modul
         // Docker treats an empty list as a request for the image's default.
         _ if words.is_empty() => Ok(None),
         CommandHandling::Correct => Ok(Some(words)),
-        CommandHandling::Compatibility => host::processes::command::words(&words.join(" ")).map(Some).map_err(ModuleError::failed),
+        CommandHandling::Compatibility => {
+            host::processes::command::words(&words.join(" ")).map(Some).map_err(ModuleError::failed)
+        }
     };
     let command = match args.command.as_ref().map(Value::reveal) {
         None | Some(Value::Null) => None,
         Some(Value::List(items)) => handled(items.iter().map(text).collect())?,
-        Some(line) => Some(host::processes::command::words(&text(line)).map_err(|why| ModuleError::failed(format!("command: {why}")))?),
+        Some(line) => Some(
+            host::processes::command::words(&text(line))
+                .map_err(|why| ModuleError::failed(format!("command: {why}")))?,
+        ),
     };
     wishes.list("command", "Cmd", Shape::List, command.as_ref());
     let entrypoint = args.entrypoint.clone().map(handled).transpose()?.flatten();
@@ -177,14 +209,20 @@ fn add_process_options(args: &Args, wishes: &mut Wishes<'_>) -> Result<(), Modul
 /// Converts the option `healthcheck` to the form of Docker's API.
 fn healthcheck(given: &Map) -> Result<Json, ModuleError> {
     let mut out = serde_json::Map::new();
-    let compatible = part(given, "test_cli_compatible").map(bool::from_value).transpose().map_err(ModuleError::failed)?.unwrap_or(false);
+    let compatible = part(given, "test_cli_compatible")
+        .map(bool::from_value)
+        .transpose()
+        .map_err(ModuleError::failed)?
+        .unwrap_or(false);
     match part(given, "test").map(Value::reveal) {
         None if compatible => {}
         None => return Ok(json!({"Test": ["NONE"]})),
         Some(Value::List(words)) => {
             let words: Vec<String> = words.iter().map(text).collect();
             if !words.first().is_none_or(|w| ["NONE", "CMD", "CMD-SHELL"].contains(&w.as_str())) {
-                return Err(ModuleError::failed("healthcheck.test: the first item must be NONE, CMD or CMD-SHELL"));
+                return Err(ModuleError::failed(
+                    "healthcheck.test: the first item must be NONE, CMD or CMD-SHELL",
+                ));
             }
             out.insert("Test".into(), json!(words));
         }
@@ -192,15 +230,19 @@ fn healthcheck(given: &Map) -> Result<Json, ModuleError> {
             out.insert("Test".into(), json!(["CMD-SHELL", text(line)]));
         }
     }
-    for (name, key) in
-        [("interval", "Interval"), ("timeout", "Timeout"), ("start_period", "StartPeriod"), ("start_interval", "StartInterval")]
-    {
+    for (name, key) in [
+        ("interval", "Interval"),
+        ("timeout", "Timeout"),
+        ("start_period", "StartPeriod"),
+        ("start_interval", "StartInterval"),
+    ] {
         if let Some(time) = part(given, name) {
             out.insert(key.into(), json!(nanoseconds(name, &text(time))?));
         }
     }
     if let Some(retries) = part(given, "retries") {
-        let retries = i64::from_value(retries).map_err(|why| ModuleError::failed(format!("healthcheck.retries {why}")))?;
+        let retries = i64::from_value(retries)
+            .map_err(|why| ModuleError::failed(format!("healthcheck.retries {why}")))?;
         out.insert("Retries".into(), json!(retries));
     }
     Ok(Json::Object(out))
@@ -208,7 +250,9 @@ fn healthcheck(given: &Map) -> Result<Json, ModuleError> {
 
 /// Adds the resource limits and the restart policy.
 fn limits(args: &Args, wishes: &mut Wishes<'_>) -> Result<(), ModuleError> {
-    let size = |option: &'static str, given: &Option<String>| given.as_deref().map(|text| bytes(option, text)).transpose();
+    let size = |option: &'static str, given: &Option<String>| {
+        given.as_deref().map(|text| bytes(option, text)).transpose()
+    };
     wishes.limit("blkio_weight", "HostConfig.BlkioWeight", args.blkio_weight);
     wishes.limit("cpu_period", "HostConfig.CpuPeriod", args.cpu_period);
     wishes.limit("cpu_quota", "HostConfig.CpuQuota", args.cpu_quota);
@@ -216,9 +260,17 @@ fn limits(args: &Args, wishes: &mut Wishes<'_>) -> Result<(), ModuleError> {
     wishes.limit("cpus", "HostConfig.NanoCpus", args.cpus.map(|cpus| (cpus * 1e9).round() as i64));
     wishes.limit("cpuset_cpus", "HostConfig.CpusetCpus", args.cpuset_cpus.clone());
     wishes.limit("cpuset_mems", "HostConfig.CpusetMems", args.cpuset_mems.clone());
-    wishes.limit("kernel_memory", "HostConfig.KernelMemory", size("kernel_memory", &args.kernel_memory)?);
+    wishes.limit(
+        "kernel_memory",
+        "HostConfig.KernelMemory",
+        size("kernel_memory", &args.kernel_memory)?,
+    );
     wishes.limit("memory", "HostConfig.Memory", size("memory", &args.memory)?);
-    wishes.limit("memory_reservation", "HostConfig.MemoryReservation", size("memory_reservation", &args.memory_reservation)?);
+    wishes.limit(
+        "memory_reservation",
+        "HostConfig.MemoryReservation",
+        size("memory_reservation", &args.memory_reservation)?,
+    );
     let swap = match args.memory_swap.as_deref() {
         Some("unlimited" | "-1") => Some(-1),
         _ => size("memory_swap", &args.memory_swap)?,
@@ -235,8 +287,10 @@ fn limits(args: &Args, wishes: &mut Wishes<'_>) -> Result<(), ModuleError> {
             wish.in_place = true;
             // Compare only the keys that the task sets.
             let keys = wish.wanted.as_object().cloned().unwrap_or_default();
-            let there: serde_json::Map<String, Json> =
-                keys.keys().filter_map(|key| Some((key.clone(), wish.there.get(key)?.clone()))).collect();
+            let there: serde_json::Map<String, Json> = keys
+                .keys()
+                .filter_map(|key| Some((key.clone(), wish.there.get(key)?.clone())))
+                .collect();
             wish.there = if wish.there.is_null() { Json::Null } else { Json::Object(there) };
         });
     }
@@ -252,7 +306,8 @@ fn limits(args: &Args, wishes: &mut Wishes<'_>) -> Result<(), ModuleError> {
 }
 
 fn ulimit(text: &str) -> Result<Json, ModuleError> {
-    let wrong = || ModuleError::failed(format!("ulimits: {text:?} is not NAME:SOFT or NAME:SOFT:HARD"));
+    let wrong =
+        || ModuleError::failed(format!("ulimits: {text:?} is not NAME:SOFT or NAME:SOFT:HARD"));
     let mut parts = text.split(':');
     let name = parts.next().filter(|n| !n.is_empty()).ok_or_else(wrong)?;
     let soft: i64 = parts.next().and_then(|n| n.parse().ok()).ok_or_else(wrong)?;
@@ -266,21 +321,36 @@ fn add_isolation_options(args: &Args, wishes: &mut Wishes<'_>, ground: &Ground<'
     wishes.list("capabilities", "HostConfig.CapAdd", Shape::Set, args.capabilities.as_ref());
     wishes.list("cap_drop", "HostConfig.CapDrop", Shape::Set, args.cap_drop.as_ref());
     // Whether Docker reports the `CAP_` prefix depends on its version.
-    for wish in wishes.all.iter_mut().filter(|wish| matches!(wish.option, "capabilities" | "cap_drop")) {
+    for wish in
+        wishes.all.iter_mut().filter(|wish| matches!(wish.option, "capabilities" | "cap_drop"))
+    {
         wish.wanted = plain_capabilities(&wish.wanted);
         wish.there = plain_capabilities(&wish.there);
     }
     wishes.value("cgroup_parent", "HostConfig.CgroupParent", args.cgroup_parent.clone());
-    wishes.value("cgroupns_mode", "HostConfig.CgroupnsMode", args.cgroupns_mode.map(|mode| mode.word()));
+    wishes.value(
+        "cgroupns_mode",
+        "HostConfig.CgroupnsMode",
+        args.cgroupns_mode.map(|mode| mode.word()),
+    );
     wishes.list("dns_opts", "HostConfig.DnsOptions", Shape::Set, args.dns_opts.as_ref());
-    wishes.list("dns_search_domains", "HostConfig.DnsSearch", Shape::List, args.dns_search_domains.as_ref());
+    wishes.list(
+        "dns_search_domains",
+        "HostConfig.DnsSearch",
+        Shape::List,
+        args.dns_search_domains.as_ref(),
+    );
     wishes.list("dns_servers", "HostConfig.Dns", Shape::List, args.dns_servers.as_ref());
-    let hosts = args.etc_hosts.as_ref().map(|map| map.iter().map(|(name, ip)| format!("{name}:{}", text(ip))).collect());
+    let hosts = args
+        .etc_hosts
+        .as_ref()
+        .map(|map| map.iter().map(|(name, ip)| format!("{name}:{}", text(ip))).collect());
     wishes.list("etc_hosts", "HostConfig.ExtraHosts", Shape::Set, hosts.as_ref());
     wishes.list("groups", "HostConfig.GroupAdd", Shape::Set, args.groups.as_ref());
     wishes.value("init", "HostConfig.Init", args.init);
     wishes.shared("ipc_mode", "HostConfig.IpcMode", ground.ipc_mode.as_ref());
-    let links: Option<Vec<String>> = args.links.as_ref().map(|links| links.iter().map(|link| link_with_alias(link)).collect());
+    let links: Option<Vec<String>> =
+        args.links.as_ref().map(|links| links.iter().map(|link| link_with_alias(link)).collect());
     wishes.list("links", "HostConfig.Links", Shape::Set, links.as_ref());
     if links.is_some() {
         wishes.last(|wish| {
@@ -295,7 +365,8 @@ fn add_isolation_options(args: &Args, wishes: &mut Wishes<'_>, ground: &Ground<'
     wishes.shared("network_mode", "HostConfig.NetworkMode", ground.network_mode.as_ref());
     if ground.network_mode.is_some() {
         wishes.last(|wish| {
-            let default = |json: &Json| if json == "default" { json!("bridge") } else { json.clone() };
+            let default =
+                |json: &Json| if json == "default" { json!("bridge") } else { json.clone() };
             (wish.wanted, wish.there) = (default(&wish.wanted), default(&wish.there));
         });
     }
@@ -338,7 +409,12 @@ fn devices(args: &Args, wishes: &mut Wishes<'_>) -> Result<(), ModuleError> {
         });
         wishes.add("devices", "HostConfig.Devices", Shape::Set, wanted.collect());
     }
-    wishes.list("device_cgroup_rules", "HostConfig.DeviceCgroupRules", Shape::List, args.device_cgroup_rules.as_ref());
+    wishes.list(
+        "device_cgroup_rules",
+        "HostConfig.DeviceCgroupRules",
+        Shape::List,
+        args.device_cgroup_rules.as_ref(),
+    );
     for (option, path, given, sizes) in [
         ("device_read_bps", "HostConfig.BlkioDeviceReadBps", &args.device_read_bps, true),
         ("device_write_bps", "HostConfig.BlkioDeviceWriteBps", &args.device_write_bps, true),
@@ -346,7 +422,8 @@ fn devices(args: &Args, wishes: &mut Wishes<'_>) -> Result<(), ModuleError> {
         ("device_write_iops", "HostConfig.BlkioDeviceWriteIOps", &args.device_write_iops, false),
     ] {
         let Some(given) = given else { continue };
-        let wanted = given.iter().map(|map| rate(option, map, sizes)).collect::<Result<Vec<_>, _>>()?;
+        let wanted =
+            given.iter().map(|map| rate(option, map, sizes)).collect::<Result<Vec<_>, _>>()?;
         wishes.add(option, path, Shape::Set, Json::Array(wanted));
     }
     if let Some(requests) = &args.device_requests {
@@ -370,7 +447,12 @@ fn rate(option: &str, map: &Map, sizes: bool) -> Result<Json, ModuleError> {
 
 fn device_request(map: &Map) -> Result<Json, ModuleError> {
     let mut out = serde_json::Map::new();
-    for (name, key) in [("driver", "Driver"), ("count", "Count"), ("device_ids", "DeviceIDs"), ("capabilities", "Capabilities")] {
+    for (name, key) in [
+        ("driver", "Driver"),
+        ("count", "Count"),
+        ("device_ids", "DeviceIDs"),
+        ("capabilities", "Capabilities"),
+    ] {
         if let Some(given) = part(map, name) {
             out.insert(key.into(), given.to_json());
         }
@@ -382,23 +464,44 @@ fn device_request(map: &Map) -> Result<Json, ModuleError> {
 }
 
 /// Adds the options that the image contributes to: environment, labels and ports.
-fn add_inherited_options(args: &Args, wishes: &mut Wishes<'_>, ground: &Ground<'_>, host: &mut Host) -> Result<(), ModuleError> {
+fn add_inherited_options(
+    args: &Args,
+    wishes: &mut Wishes<'_>,
+    ground: &Ground<'_>,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     let config = at(ground.image, "Config");
     let mut environment: Vec<(String, String)> = Vec::new();
     if let Some(file) = &args.env_file {
-        let content = host.files().read(file)?.ok_or_else(|| Failure::new(format!("the env_file {} does not exist", file.display())))?;
+        let content = host.files().read(file)?.ok_or_else(|| {
+            Failure::new(format!("the env_file {} does not exist", file.display()))
+        })?;
         let content = String::from_utf8_lossy(&content).into_owned();
-        let lines = content.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
-        environment.extend(lines.filter_map(|line| line.split_once('=')).map(|(k, v)| (k.to_string(), v.to_string())));
+        let lines = content
+            .lines()
+            .map(str::trim)
+            .filter(|line| !line.is_empty() && !line.starts_with('#'));
+        environment.extend(
+            lines
+                .filter_map(|line| line.split_once('='))
+                .map(|(k, v)| (k.to_string(), v.to_string())),
+        );
     }
-    for (name, value) in args.env.as_ref().map(super::super::environment).transpose()?.unwrap_or_default() {
+    for (name, value) in
+        args.env.as_ref().map(super::super::environment).transpose()?.unwrap_or_default()
+    {
         environment.retain(|(other, _)| *other != name);
         environment.push((name, value));
     }
     if args.env.is_some() || args.env_file.is_some() {
-        let sent: Vec<String> = environment.iter().map(|(name, value)| format!("{name}={value}")).collect();
+        let sent: Vec<String> =
+            environment.iter().map(|(name, value)| format!("{name}={value}")).collect();
         let own = at(config, "Env").as_array().into_iter().flatten().filter_map(Json::as_str);
-        let kept = own.filter(|line| !environment.iter().any(|(name, _)| line.split('=').next() == Some(name))).map(str::to_string);
+        let kept = own
+            .filter(|line| {
+                !environment.iter().any(|(name, _)| line.split('=').next() == Some(name))
+            })
+            .map(str::to_string);
         let wanted: Vec<String> = kept.chain(sent.iter().cloned()).collect();
         wishes.list("env", "Env", Shape::Set, Some(&wanted));
         wishes.last(|wish| wish.sent = json!(sent));
@@ -419,10 +522,13 @@ fn add_inherited_options(args: &Args, wishes: &mut Wishes<'_>, ground: &Ground<'
         wishes.last(|wish| wish.there = ports::ordered(&wish.there));
     }
     if args.exposed_ports.is_some() || args.published_ports.is_some() {
-        let names = |json: &Json| json.as_object().into_iter().flatten().map(|(port, _)| port.clone()).collect::<Vec<_>>();
+        let names = |json: &Json| {
+            json.as_object().into_iter().flatten().map(|(port, _)| port.clone()).collect::<Vec<_>>()
+        };
         open.sort();
         open.dedup();
-        let sent: serde_json::Map<String, Json> = open.iter().map(|port| (port.clone(), json!({}))).collect();
+        let sent: serde_json::Map<String, Json> =
+            open.iter().map(|port| (port.clone(), json!({}))).collect();
         wishes.add("exposed_ports", "ExposedPorts", Shape::Set, Json::Object(sent));
         open.extend(names(at(config, "ExposedPorts")));
         wishes.last(|wish| (wish.wanted, wish.there) = (json!(open), json!(names(&wish.there))));
@@ -430,16 +536,30 @@ fn add_inherited_options(args: &Args, wishes: &mut Wishes<'_>, ground: &Ground<'
     Ok(())
 }
 
-fn add_storage_options(args: &Args, wishes: &mut Wishes<'_>, ground: &Ground<'_>, host: &mut Host) -> Result<(), ModuleError> {
+fn add_storage_options(
+    args: &Args,
+    wishes: &mut Wishes<'_>,
+    ground: &Ground<'_>,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     if let Some(volumes) = &args.volumes {
-        let (binds, anonymous): (Vec<&String>, Vec<&String>) = volumes.iter().partition(|volume| volume.contains(':'));
+        let (binds, anonymous): (Vec<&String>, Vec<&String>) =
+            volumes.iter().partition(|volume| volume.contains(':'));
         let binds: Vec<String> = binds.into_iter().map(|bind| expand_bind(bind, host)).collect();
         wishes.list("volumes", "HostConfig.Binds", Shape::Set, Some(&binds));
         wishes.last(|wish| {
-            let plain = |json: &Json| json.as_array().into_iter().flatten().filter_map(Json::as_str).map(comparable).collect::<Json>();
+            let plain = |json: &Json| {
+                json.as_array()
+                    .into_iter()
+                    .flatten()
+                    .filter_map(Json::as_str)
+                    .map(comparable)
+                    .collect::<Json>()
+            };
             (wish.wanted, wish.there) = (plain(&wish.wanted), plain(&wish.there));
         });
-        let sent: serde_json::Map<String, Json> = anonymous.into_iter().map(|path| (path.clone(), json!({}))).collect();
+        let sent: serde_json::Map<String, Json> =
+            anonymous.into_iter().map(|path| (path.clone(), json!({}))).collect();
         let mut all = at(ground.image, "Config.Volumes").as_object().cloned().unwrap_or_default();
         all.extend(sent.clone());
         wishes.add("volumes", "Volumes", Shape::Dict, Json::Object(sent));
@@ -467,8 +587,15 @@ fn add_storage_options(args: &Args, wishes: &mut Wishes<'_>, ground: &Ground<'_>
         wishes.last(|wish| {
             // Ignore anonymous volumes carried over from a previous container, since a task cannot
             // name them.
-            let told = |mount: &Json| wish.wanted.as_array().into_iter().flatten().any(|wanted| wanted["Target"] == mount["Target"]);
-            let own = |mount: &&Json| told(mount) || !mount["Source"].as_str().is_some_and(is_unnamed);
+            let told = |mount: &Json| {
+                wish.wanted
+                    .as_array()
+                    .into_iter()
+                    .flatten()
+                    .any(|wanted| wanted["Target"] == mount["Target"])
+            };
+            let own =
+                |mount: &&Json| told(mount) || !mount["Source"].as_str().is_some_and(is_unnamed);
             wish.there = wish.there.as_array().into_iter().flatten().filter(own).cloned().collect();
         });
     }
@@ -479,7 +606,11 @@ fn add_storage_options(args: &Args, wishes: &mut Wishes<'_>, ground: &Ground<'_>
 fn expand_bind(bind: &str, host: &Host) -> String {
     let mut parts = bind.splitn(3, ':');
     let (outside, inside) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
-    let outside = if outside.starts_with('~') { host.expand_home(outside).display().to_string() } else { outside.to_string() };
+    let outside = if outside.starts_with('~') {
+        host.expand_home(outside).display().to_string()
+    } else {
+        outside.to_string()
+    };
     format!("{outside}:{inside}:{}", parts.next().unwrap_or("rw"))
 }
 
@@ -487,7 +618,8 @@ fn expand_bind(bind: &str, host: &Host) -> String {
 fn comparable(bind: &str) -> String {
     let mut parts = bind.splitn(3, ':');
     let (outside, inside) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
-    let mut modes: Vec<&str> = parts.next().unwrap_or("rw").split(',').filter(|mode| !mode.is_empty()).collect();
+    let mut modes: Vec<&str> =
+        parts.next().unwrap_or("rw").split(',').filter(|mode| !mode.is_empty()).collect();
     if !modes.contains(&"ro") && !modes.contains(&"rw") {
         modes.push("rw");
     }

@@ -18,7 +18,8 @@ pub(super) enum Other {
     Missing,
 }
 
-/// Looks up a container by name, ID or ID prefix, taking into account what earlier tasks of a plan would do to it.
+/// Looks up a container by name, ID or ID prefix, taking into account what earlier tasks of a plan
+/// would do to it.
 pub(super) fn find(name: &str, engine: &Engine, host: &mut Host) -> Result<Other, ModuleError> {
     let foreseen = |host: &mut Host, name: &str| {
         host.remembered("container", name).map(|known| match known {
@@ -30,7 +31,10 @@ pub(super) fn find(name: &str, engine: &Engine, host: &mut Host) -> Result<Other
     if let Some(other) = foreseen(host, name) {
         return Ok(other);
     }
-    let Some(there) = host.ask_engine(engine, &format!("/containers/{}/json", escaped(name)))? else { return Ok(Other::Missing) };
+    let Some(there) = host.ask_engine(engine, &format!("/containers/{}/json", escaped(name)))?
+    else {
+        return Ok(Other::Missing);
+    };
     Ok(foreseen(host, own_name(&there)).unwrap_or(Other::There(there)))
 }
 
@@ -51,8 +55,13 @@ pub(super) struct Namespace {
 }
 
 impl Namespace {
-    /// Resolves a namespace mode: `container:NAME` becomes `container:ID` if that container exists; other modes stay as they are.
-    pub(super) fn find(mode: &str, engine: &Engine, host: &mut Host) -> Result<Namespace, ModuleError> {
+    /// Resolves a namespace mode: `container:NAME` becomes `container:ID` if that container exists;
+    /// other modes stay as they are.
+    pub(super) fn find(
+        mode: &str,
+        engine: &Engine,
+        host: &mut Host,
+    ) -> Result<Namespace, ModuleError> {
         let plain = Namespace { mode: mode.to_string(), ..Namespace::default() };
         let Some(name) = mode.strip_prefix("container:") else { return Ok(plain) };
         Ok(match find(name, engine, host)? {
@@ -80,9 +89,14 @@ pub(super) fn shares(container: &Json, other: &Json) -> bool {
     let list = |path: &str| at(container, path).as_array().into_iter().flatten();
     // The container's own mounts override shared ones at the same path.
     let binds = list("HostConfig.Binds").filter_map(|bind| bind.as_str()?.split(':').nth(1));
-    let own: Vec<&str> = binds.chain(list("HostConfig.Mounts").filter_map(|mount| mount["Target"].as_str())).collect();
+    let own: Vec<&str> = binds
+        .chain(list("HostConfig.Mounts").filter_map(|mount| mount["Target"].as_str()))
+        .collect();
     let mounts = at(other, "Mounts").as_array().into_iter().flatten();
-    let volumes = mounts.filter(|mount| mount["Type"] == "volume" && !own.contains(&mount["Destination"].as_str().unwrap_or_default()));
+    let volumes = mounts.filter(|mount| {
+        mount["Type"] == "volume"
+            && !own.contains(&mount["Destination"].as_str().unwrap_or_default())
+    });
     volumes.into_iter().all(|mount| {
         let here = list("Mounts").find(|here| here["Destination"] == mount["Destination"]);
         here.is_none_or(|here| here["Name"] == mount["Name"])
@@ -97,7 +111,8 @@ mod tests {
     #[test]
     fn volumes_that_are_shared() {
         let volume = |name: &str| json!({"Type": "volume", "Name": name, "Destination": "/data"});
-        let with = |mounts: Json, binds: Json| json!({"Mounts": mounts, "HostConfig": {"Binds": binds}});
+        let with =
+            |mounts: Json, binds: Json| json!({"Mounts": mounts, "HostConfig": {"Binds": binds}});
         let other = with(json!([volume("new")]), json!(null));
         assert!(shares(&with(json!([volume("new")]), json!(null)), &other));
         assert!(!shares(&with(json!([volume("old")]), json!(null)), &other));

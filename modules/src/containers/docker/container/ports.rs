@@ -3,7 +3,8 @@
 use protocol::outcome::{Failure, ModuleError};
 use serde_json::{Value as Json, json};
 
-/// Parses `published_ports` into Docker's port bindings: `{"80/tcp": [{"HostIp": …, "HostPort": …}]}`.
+/// Parses `published_ports` into Docker's port bindings:
+/// `{"80/tcp": [{"HostIp": …, "HostPort": …}]}`.
 pub(super) fn bindings(published: &[String], default_ip: &str) -> Result<Json, ModuleError> {
     let mut all = serde_json::Map::new();
     for text in published.iter().filter(|text| !text.is_empty()) {
@@ -41,15 +42,20 @@ pub(super) fn exposed(ports: &[String]) -> Result<Vec<String>, ModuleError> {
 
 /// Splits `80/udp` into the ports and the lower-case protocol, which defaults to `tcp`.
 fn split_protocol(text: &str) -> (&str, String) {
-    text.split_once('/').map_or((text, "tcp".into()), |(port, protocol)| (port, protocol.to_lowercase()))
+    text.split_once('/')
+        .map_or((text, "tcp".into()), |(port, protocol)| (port, protocol.to_lowercase()))
 }
 
 /// Returns the error for an invalid port specification.
 fn invalid_port_error(text: &str) -> ModuleError {
-    Failure::new(format!("Invalid port description \"{text}\" - expected e.g. 8000, 9000:8000 or 127.0.0.1:9000:8000")).into()
+    Failure::new(format!(
+        "Invalid port description \"{text}\" - expected e.g. 8000, 9000:8000 or 127.0.0.1:9000:8000"
+    ))
+    .into()
 }
 
-/// Parses `8000` or `8000-8002` into the first and last port. `whole` is only for the error message.
+/// Parses `8000` or `8000-8002` into the first and last port. `whole` is only for the error
+/// message.
 fn range_of(range: &str, whole: &str) -> Result<(u16, u16), ModuleError> {
     let (from, to) = range.split_once('-').unwrap_or((range, range));
     match (from.parse::<u16>(), to.parse::<u16>()) {
@@ -58,7 +64,8 @@ fn range_of(range: &str, whole: &str) -> Result<(u16, u16), ModuleError> {
     }
 }
 
-/// Expands one published port specification into tuples of container `port/protocol`, host IP and host port (empty for any).
+/// Expands one published port specification into tuples of container `port/protocol`, host IP and
+/// host port (empty for any).
 fn expand(text: &str, default_ip: &str) -> Result<Vec<(String, String, String)>, ModuleError> {
     let (ports, protocol) = split_protocol(text);
     let (front, container) = match ports.rsplit_once(':') {
@@ -83,14 +90,19 @@ fn expand(text: &str, default_ip: &str) -> Result<Vec<(String, String, String)>,
     let (from, to) = range_of(container, text)?;
     let inside = from..=to;
     if host.is_empty() {
-        return Ok(inside.map(|p| (format!("{p}/{protocol}"), ip.to_string(), String::new())).collect());
+        return Ok(inside
+            .map(|p| (format!("{p}/{protocol}"), ip.to_string(), String::new()))
+            .collect());
     }
     let (first, last) = range_of(host, text)?;
     if from == to {
         // For a single container port, Docker picks a free host port from the range.
         return Ok(vec![(format!("{from}/{protocol}"), ip.to_string(), host.to_string())]);
     }
-    Ok((first..=last).zip(inside).map(|(host, p)| (format!("{p}/{protocol}"), ip.to_string(), host.to_string())).collect())
+    Ok((first..=last)
+        .zip(inside)
+        .map(|(host, p)| (format!("{p}/{protocol}"), ip.to_string(), host.to_string()))
+        .collect())
 }
 
 #[cfg(test)]
@@ -99,13 +111,23 @@ mod tests {
 
     #[test]
     fn as_docker_run_writes_them() {
-        let of = |text: &str| bindings(&[text.to_string()], "0.0.0.0").map(|b| b.to_string()).unwrap_or_else(|_| "refused".into());
+        let of = |text: &str| {
+            bindings(&[text.to_string()], "0.0.0.0")
+                .map(|b| b.to_string())
+                .unwrap_or_else(|_| "refused".into())
+        };
         assert_eq!(of("8000"), r#"{"8000/tcp":[{"HostIp":"0.0.0.0","HostPort":""}]}"#);
         assert_eq!(of("9000:8000/UDP"), r#"{"8000/udp":[{"HostIp":"0.0.0.0","HostPort":"9000"}]}"#);
-        assert_eq!(of("127.0.0.1:9000:8000"), r#"{"8000/tcp":[{"HostIp":"127.0.0.1","HostPort":"9000"}]}"#);
+        assert_eq!(
+            of("127.0.0.1:9000:8000"),
+            r#"{"8000/tcp":[{"HostIp":"127.0.0.1","HostPort":"9000"}]}"#
+        );
         assert_eq!(of("[::1]:9000:8000"), r#"{"8000/tcp":[{"HostIp":"::1","HostPort":"9000"}]}"#);
         assert_eq!(of("127.0.0.1::8000"), r#"{"8000/tcp":[{"HostIp":"127.0.0.1","HostPort":""}]}"#);
-        assert_eq!(of("9000-9009:8000"), r#"{"8000/tcp":[{"HostIp":"0.0.0.0","HostPort":"9000-9009"}]}"#);
+        assert_eq!(
+            of("9000-9009:8000"),
+            r#"{"8000/tcp":[{"HostIp":"0.0.0.0","HostPort":"9000-9009"}]}"#
+        );
         assert_eq!(
             of("9000-9001:8000-8001"),
             r#"{"8000/tcp":[{"HostIp":"0.0.0.0","HostPort":"9000"}],"8001/tcp":[{"HostIp":"0.0.0.0","HostPort":"9001"}]}"#
@@ -113,6 +135,9 @@ mod tests {
         for text in ["all", "name:80:80", "80:81:82:83", "9:8-7"] {
             assert_eq!(of(text), "refused", "{text}");
         }
-        assert_eq!(exposed(&["53/udp".into(), "1-2".into()]).unwrap(), ["53/udp", "1/tcp", "2/tcp"]);
+        assert_eq!(
+            exposed(&["53/udp".into(), "1-2".into()]).unwrap(),
+            ["53/udp", "1/tcp", "2/tcp"]
+        );
     }
 }

@@ -29,8 +29,15 @@ fn name_of_new(name: &str) -> String {
 }
 
 impl Job<'_> {
-    /// Replaces the old container with a new one, rolling back on failure. Returns the new ID, and whether it was started.
-    pub(super) fn replace(&self, old: &Json, making: &Making<'_>, after: Status, host: &mut Host) -> Result<(String, bool), ModuleError> {
+    /// Replaces the old container with a new one, rolling back on failure. Returns the new ID, and
+    /// whether it was started.
+    pub(super) fn replace(
+        &self,
+        old: &Json,
+        making: &Making<'_>,
+        after: Status,
+        host: &mut Host,
+    ) -> Result<(String, bool), ModuleError> {
         let new = name_of_new(&self.args.name);
         self.clear(&new, host)?;
         // Create the new container first, so that the old one keeps running if creation fails.
@@ -47,10 +54,17 @@ impl Job<'_> {
         }
     }
 
-    /// Stops the old container and renames it aside, gives the new one (`id`) its name, brings that to the status `after` and checks that
-    /// it works. Returns true if it was started.
-    fn take_over(&self, old: &Json, id: &str, after: Status, host: &mut Host) -> Result<bool, ModuleError> {
-        let (name, status, former) = (self.args.name.as_str(), Status::of(old), old["Id"].as_str().unwrap_or_default());
+    /// Stops the old container and renames it aside, gives the new one (`id`) its name, brings that
+    /// to the status `after` and checks that it works. Returns true if it was started.
+    fn take_over(
+        &self,
+        old: &Json,
+        id: &str,
+        after: Status,
+        host: &mut Host,
+    ) -> Result<bool, ModuleError> {
+        let (name, status, former) =
+            (self.args.name.as_str(), Status::of(old), old["Id"].as_str().unwrap_or_default());
         if status.runs() {
             self.stop(former, status, host)?;
         }
@@ -76,7 +90,11 @@ impl Job<'_> {
         let call = Call::new("POST", format!("/containers/{id}/rename?name={}", escaped(name)));
         let answer = host.tell_engine(&self.engine, &call)?.unwrap_or_default();
         let goes = answer.status == 404 || answer.message().contains("marked for removal");
-        if goes { Ok(()) } else { answer.require(&format!("Error giving a container the name {name}")).map(|_| ()) }
+        if goes {
+            Ok(())
+        } else {
+            answer.require(&format!("Error giving a container the name {name}")).map(|_| ())
+        }
     }
 
     /// Restores the old container's name after a run was interrupted before the new one started.
@@ -89,13 +107,22 @@ impl Job<'_> {
     fn watch_startup(&self, id: &str, host: &mut Host) -> Result<(), ModuleError> {
         let end = Instant::now() + STARTUP_WATCH_TIME;
         while Instant::now() < end {
-            let Some(container) = host.ask_engine(&self.engine, &format!("/containers/{id}/json"))? else { return Ok(()) };
+            let Some(container) =
+                host.ask_engine(&self.engine, &format!("/containers/{id}/json"))?
+            else {
+                return Ok(());
+            };
             let state = &container["State"];
-            let again = state["Restarting"] == true || container["RestartCount"].as_i64().unwrap_or(0) > 0;
+            let again =
+                state["Restarting"] == true || container["RestartCount"].as_i64().unwrap_or(0) > 0;
             let status = state["ExitCode"].as_i64().unwrap_or(0);
             if again || state["Running"] != true && status != 0 {
                 let said = self.output(&container, "&tail=10", host).unwrap_or_default();
-                let message = format!("the new container {} ends at once, with status {status}: {}", self.args.name, said.trim());
+                let message = format!(
+                    "the new container {} ends at once, with status {status}: {}",
+                    self.args.name,
+                    said.trim()
+                );
                 return Err(Failure::new(message).with("status", status).into());
             }
             if state["Running"] != true {
@@ -106,9 +133,14 @@ impl Job<'_> {
         Ok(())
     }
 
-    /// Removes the container with exactly this name, if any, as a leftover of a killed run. Fails if it is running.
+    /// Removes the container with exactly this name, if any, as a leftover of a killed run. Fails
+    /// if it is running.
     pub(super) fn clear(&self, name: &str, host: &mut Host) -> Result<(), ModuleError> {
-        let Some(there) = host.ask_engine(&self.engine, &format!("/containers/{}/json", escaped(name)))? else { return Ok(()) };
+        let Some(there) =
+            host.ask_engine(&self.engine, &format!("/containers/{}/json", escaped(name)))?
+        else {
+            return Ok(());
+        };
         if own_name(&there) != name {
             return Ok(());
         }
@@ -124,27 +156,41 @@ impl Job<'_> {
     /// Removes any containers that an interrupted replacement left behind.
     pub(super) fn clear_up(&self, host: &mut Host) -> Result<(), ModuleError> {
         let name = self.args.name.as_str();
-        [name, &name_of_old(name), &name_of_new(name)].into_iter().try_for_each(|name| self.clear(name, host))
+        [name, &name_of_old(name), &name_of_new(name)]
+            .into_iter()
+            .try_for_each(|name| self.clear(name, host))
     }
 
     /// Force-removes a container, if it exists; `volumes` removes its anonymous volumes too.
     fn discard(&self, id: &str, volumes: bool, host: &mut Host) -> Result<(), ModuleError> {
-        let call = Call::new("DELETE", format!("/containers/{}?force=1&v={}", escaped(id), u8::from(volumes)));
+        let call = Call::new(
+            "DELETE",
+            format!("/containers/{}?force=1&v={}", escaped(id), u8::from(volumes)),
+        );
         let answer = host.tell_engine(&self.engine, &call)?.unwrap_or_default();
-        if answer.status == 404 { Ok(()) } else { answer.require("Error removing container").map(|_| ()) }
+        if answer.status == 404 {
+            Ok(())
+        } else {
+            answer.require("Error removing container").map(|_| ())
+        }
     }
 
-    /// Removes the old container after a successful replacement. A failure to do so is only a warning.
+    /// Removes the old container after a successful replacement. A failure to do so is only a
+    /// warning.
     fn remove_replaced(&self, old: &Json, host: &mut Host) {
         let mut stopped = old.clone();
         stopped["State"] = json!({"Status": "exited"});
         if let Err(ModuleError::Failed(why)) = self.remove(&stopped, host) {
             let aside = name_of_old(&self.args.name);
-            host.warn(format!("the old container cannot be removed and stays as {aside}: {}", why.message));
+            host.warn(format!(
+                "the old container cannot be removed and stays as {aside}: {}",
+                why.message
+            ));
         }
     }
 
-    /// Rolls back a failed replacement, and returns the error `why` with a note on whether the rollback worked.
+    /// Rolls back a failed replacement, and returns the error `why` with a note on whether the
+    /// rollback worked.
     fn restore(&self, old: &Json, why: ModuleError, host: &mut Host) -> ModuleError {
         let ModuleError::Failed(mut failure) = why else { return why };
         let name = &self.args.name;
@@ -154,14 +200,22 @@ impl Job<'_> {
                 failure.message += &format!("; the container {name} is as it was before");
             }
             Err(other) => {
-                let other = if let ModuleError::Failed(other) = other { other.message } else { String::new() };
-                failure.message += &format!("; the old container, now called {}, could not be put back: {other}", name_of_old(name));
+                let other = if let ModuleError::Failed(other) = other {
+                    other.message
+                } else {
+                    String::new()
+                };
+                failure.message += &format!(
+                    "; the old container, now called {}, could not be put back: {other}",
+                    name_of_old(name)
+                );
             }
         }
         ModuleError::Failed(failure)
     }
 
-    /// Removes the new container and gives the old one its name and running state back, recreating it if it is gone.
+    /// Removes the new container and gives the old one its name and running state back, recreating
+    /// it if it is gone.
     fn roll_back(&self, old: &Json, host: &mut Host) -> Result<(), ModuleError> {
         let (name, status) = (self.args.name.as_str(), Status::of(old));
         self.discard(&name_of_new(name), true, host)?;
@@ -186,30 +240,47 @@ impl Job<'_> {
         Ok(())
     }
 
-    /// Recreates the old container from its inspection data after `auto_remove` deleted it. Returns the new ID.
+    /// Recreates the old container from its inspection data after `auto_remove` deleted it. Returns
+    /// the new ID.
     fn recreate_old(&self, old: &Json, host: &mut Host) -> Result<String, ModuleError> {
         let id = old["Id"].as_str().unwrap_or_default();
         let mut body = old["Config"].clone();
         body["Image"] = old["Image"].clone();
         body["HostConfig"] = old["HostConfig"].clone();
-        let unnamed = |mount: &&Json| mount["Type"] == "volume" && mount["Name"].as_str().is_some_and(is_unnamed);
+        let unnamed = |mount: &&Json| {
+            mount["Type"] == "volume" && mount["Name"].as_str().is_some_and(is_unnamed)
+        };
         let mounts = at(old, "Mounts").as_array().into_iter().flatten().filter(unnamed);
         let mounts =
             mounts.map(|m| json!({"Type": "volume", "Source": m["Name"], "Target": m["Destination"], "ReadOnly": m["RW"] == false}));
         Kept { mounts: mounts.collect(), ..Kept::default() }.mount_in(&mut body);
         let mode = at(old, "HostConfig.NetworkMode").as_str().unwrap_or_default();
         let there = at(old, "NetworkSettings.Networks").as_object().cloned().unwrap_or_default();
-        let mut networks: Vec<networks::Wanted> =
-            there.iter().map(|(name, endpoint)| networks::Wanted { name: name.clone(), endpoint: settings(endpoint, id) }).collect();
+        let mut networks: Vec<networks::Wanted> = there
+            .iter()
+            .map(|(name, endpoint)| networks::Wanted {
+                name: name.clone(),
+                endpoint: settings(endpoint, id),
+            })
+            .collect();
         if let Some(first) = networks.iter().position(|network| network.name == mode) {
             let first = networks.remove(first);
             body["NetworkingConfig"] = json!({"EndpointsConfig": {first.name: first.endpoint}});
         }
         networks.retain(|network| !(network.name == "bridge" && matches!(mode, "default" | "")));
-        let call = Call::post(format!("/containers/create?name={}", escaped(&self.args.name)), &body);
-        let made = host.tell_engine(&self.engine, &call)?.unwrap_or_default().require("Error creating container")?.json();
+        let call =
+            Call::post(format!("/containers/create?name={}", escaped(&self.args.name)), &body);
+        let made = host
+            .tell_engine(&self.engine, &call)?
+            .unwrap_or_default()
+            .require("Error creating container")?
+            .json();
         let id = made["Id"].as_str().unwrap_or_default().to_string();
-        networks::Steps { join: networks, ..networks::Steps::default() }.take(&id, &self.engine, host)?;
+        networks::Steps { join: networks, ..networks::Steps::default() }.take(
+            &id,
+            &self.engine,
+            host,
+        )?;
         Ok(id)
     }
 }

@@ -71,18 +71,28 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ("cli_context", args.cli_context.is_some(), "give `docker_host`"),
     ];
     if let Some((name, _, hint)) = refused.iter().find(|(_, given, _)| *given) {
-        return Err(Failure::new(format!("`{name}` needs BuildKit's own client, which is not used here")).hint(*hint).into());
+        return Err(Failure::new(format!(
+            "`{name}` needs BuildKit's own client, which is not used here"
+        ))
+        .hint(*hint)
+        .into());
     }
     if args.platform.as_ref().is_some_and(|all| all.len() > 1) {
-        return Err(Failure::new("the engine builds for one platform at a time").hint("one task for each `platform`").into());
+        return Err(Failure::new("the engine builds for one platform at a time")
+            .hint("one task for each `platform`")
+            .into());
     }
     if is_image_id(&args.name) {
-        return Err(ModuleError::failed(format!("Image name must not be a digest: {:?}", args.name)));
+        return Err(ModuleError::failed(format!(
+            "Image name must not be a digest: {:?}",
+            args.name
+        )));
     }
     let engine = args.engine(host)?;
     let (repository, tag) = image_parts(&args.name);
     let name = image_name(repository, tag.unwrap_or(&args.tag));
-    let (image, output) = image::build(&name, &build(args), args.rebuild == Rebuild::Always, &engine, host)?;
+    let (image, output) =
+        image::build(&name, &build(args), args.rebuild == Rebuild::Always, &engine, host)?;
     let outcome = match output {
         Some(text) => Outcome::new().with("stdout", text),
         None => Outcome::new(),
@@ -126,9 +136,15 @@ mod tests {
         let same = json!({"path": "/srv", "nocache": true, "args": {"X": 1}, "cache_from": ["a:1"], "etc_hosts": {"one": "10.0.0.1"},
             "labels": {"a": "b"}, "network": "none", "shm_size": "8M", "target": "first"});
         let with = |more: Json| merged(same.clone(), &more);
-        let given = with(json!({"name": "a", "platform": ["linux/arm64"], "docker_cli": "/usr/bin/docker"}));
-        let args = Args::parse("docker_image_build", Value::from_json(&given).as_map().unwrap()).unwrap();
-        assert_eq!(Value::from(build(&args)).to_json(), with(json!({"pull": false, "platform": "linux/arm64"})));
+        let given = with(
+            json!({"name": "a", "platform": ["linux/arm64"], "docker_cli": "/usr/bin/docker"}),
+        );
+        let args =
+            Args::parse("docker_image_build", Value::from_json(&given).as_map().unwrap()).unwrap();
+        assert_eq!(
+            Value::from(build(&args)).to_json(),
+            with(json!({"pull": false, "platform": "linux/arm64"}))
+        );
     }
 
     #[test]

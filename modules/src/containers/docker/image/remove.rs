@@ -27,7 +27,15 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
     let (repository, tag) = image_parts(&args.name);
-    let name = if is_image_id(&args.name) { args.name.clone() } else { image_name(repository, tag.unwrap_or(&args.tag)) };
+    let name = if is_image_id(&args.name) {
+        args.name.clone()
+    } else {
+        image_name(repository, tag.unwrap_or(&args.tag))
+    };
     let gone = image::remove(&name, args.force, args.prune, &engine, host)?;
-    Ok(Outcome::new().with("image", gone.image).with("actions", gone.actions).with("untagged", gone.untagged).with("deleted", gone.deleted))
+    Ok(Outcome::new()
+        .with("image", gone.image)
+        .with("actions", gone.actions)
+        .with("untagged", gone.untagged)
+        .with("deleted", gone.deleted))
 }

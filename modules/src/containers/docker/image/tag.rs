@@ -29,13 +29,18 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
     let (repository, tag) = image_parts(&args.name);
-    let name = if is_image_id(&args.name) { args.name.clone() } else { image_name(repository, tag.unwrap_or(&args.tag)) };
+    let name = if is_image_id(&args.name) {
+        args.name.clone()
+    } else {
+        image_name(repository, tag.unwrap_or(&args.tag))
+    };
     let full = |other: &String| {
         let (base, tag) = image_parts(other);
         image_name(base, tag.unwrap_or(&args.tag))
     };
     let others: Vec<String> = args.repository.iter().map(full).collect();
-    let (image, tagged) = image::tag_all(&name, &others, args.existing_images == Existing::Overwrite, &engine, host)?;
+    let (image, tagged) =
+        image::tag_all(&name, &others, args.existing_images == Existing::Overwrite, &engine, host)?;
     let outcome = Outcome::new().with("tagged_images", tagged);
     Ok(match image {
         Some(image) => outcome.with("image", value(&image)),

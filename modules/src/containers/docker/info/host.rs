@@ -48,11 +48,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
     let refused = |halt: ModuleError| halt.telling("can_talk_to_docker", false);
     let info = host.ask_engine(&engine, "/info").map_err(refused)?.unwrap_or_default();
-    let mut outcome = Outcome::new().with("can_talk_to_docker", true).with("host_info", value(&info));
+    let mut outcome =
+        Outcome::new().with("can_talk_to_docker", true).with("host_info", value(&info));
     if args.disk_usage {
         let usage = host.ask_engine(&engine, "/system/df")?.unwrap_or_default();
-        outcome = outcome
-            .with("disk_usage", if args.verbose_output { value(&usage) } else { value(&json!({"LayersSize": usage["LayersSize"]})) });
+        outcome = outcome.with(
+            "disk_usage",
+            if args.verbose_output {
+                value(&usage)
+            } else {
+                value(&json!({"LayersSize": usage["LayersSize"]}))
+            },
+        );
     }
     let all = if args.containers_all { "&all=1" } else { "" };
     for (name, wanted, filters, more, keys) in [
@@ -63,18 +70,39 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             all,
             &["Id", "Image", "Command", "Created", "Status", "Ports", "Names"][..],
         ),
-        ("images", args.images, &args.images_filters, "", &["Id", "RepoTags", "Created", "Size"][..]),
-        ("networks", args.networks, &args.networks_filters, "", &["Id", "Driver", "Name", "Scope"][..]),
+        (
+            "images",
+            args.images,
+            &args.images_filters,
+            "",
+            &["Id", "RepoTags", "Created", "Size"][..],
+        ),
+        (
+            "networks",
+            args.networks,
+            &args.networks_filters,
+            "",
+            &["Id", "Driver", "Name", "Scope"][..],
+        ),
         ("volumes", args.volumes, &args.volumes_filters, "", &["Driver", "Name"][..]),
     ] {
         if !wanted {
             continue;
         }
-        let folder = if matches!(name, "networks" | "volumes") { name.to_string() } else { format!("{name}/json") };
-        let path = format!("/{folder}?filters={}{more}", escaped(&filtered(filters.as_ref()).to_string()));
+        let folder = if matches!(name, "networks" | "volumes") {
+            name.to_string()
+        } else {
+            format!("{name}/json")
+        };
+        let path =
+            format!("/{folder}?filters={}{more}", escaped(&filtered(filters.as_ref()).to_string()));
         let answer = host.ask_engine(&engine, &path)?.unwrap_or_default();
         let list = if name == "volumes" { &answer["Volumes"] } else { &answer };
-        let shown = list.as_array().into_iter().flatten().map(|item| if args.verbose_output { value(item) } else { pick_keys(item, keys) });
+        let shown = list
+            .as_array()
+            .into_iter()
+            .flatten()
+            .map(|item| if args.verbose_output { value(item) } else { pick_keys(item, keys) });
         outcome = outcome.with(name, Value::list(shown));
     }
     Ok(outcome)

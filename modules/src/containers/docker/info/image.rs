@@ -28,7 +28,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some(names) => names.iter().map(|name| with_default_tag(name)).collect(),
         None => {
             let all = host.ask_engine(&engine, "/images/json")?.unwrap_or_default();
-            all.as_array().into_iter().flatten().filter_map(|image| Some(image["Id"].as_str()?.to_string())).collect()
+            all.as_array()
+                .into_iter()
+                .flatten()
+                .filter_map(|image| Some(image["Id"].as_str()?.to_string()))
+                .collect()
         }
     };
     let mut images = Vec::new();
@@ -45,5 +49,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Adds the tag `latest` to an image name that has none; IDs stay as they are.
 fn with_default_tag(name: &str) -> String {
     let (repository, tag) = image_parts(name);
-    if is_image_id(name) { name.to_string() } else { image_name(repository, tag.unwrap_or("latest")) }
+    if is_image_id(name) {
+        name.to_string()
+    } else {
+        image_name(repository, tag.unwrap_or("latest"))
+    }
 }

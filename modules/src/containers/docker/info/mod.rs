@@ -11,9 +11,16 @@ pub use ::host::Host;
 use ::host::clients::docker::{Engine, escaped};
 use protocol::outcome::{ModuleError, Outcome};
 
-/// Inspects `/FOLDER/NAME` plus `tail` and builds an info module's result: `exists`, and the data under the key `kind`. The data is unknown
-/// if this plan creates or changes the object.
-fn one(kind: &str, folder: &str, name: &str, tail: &str, engine: &Engine, host: &mut Host) -> Result<Outcome, ModuleError> {
+/// Inspects `/FOLDER/NAME` plus `tail` and builds an info module's result: `exists`, and the data
+/// under the key `kind`. The data is unknown if this plan creates or changes the object.
+fn one(
+    kind: &str,
+    folder: &str,
+    name: &str,
+    tail: &str,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<Outcome, ModuleError> {
     if let Some(known) = host.remembered(kind, name) {
         // The result of this plan's change is known only after apply.
         let exists = !matches!(known, protocol::value::Value::Null);

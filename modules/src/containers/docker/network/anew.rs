@@ -21,13 +21,21 @@ pub(super) struct Member {
 const ADDRESSES: [&str; 2] = ["IPv4Address", "IPv6Address"];
 
 impl Member {
-    /// Returns the container's static addresses outside all subnets of the new network `body`, each as `NAME ADDRESS`.
+    /// Returns the container's static addresses outside all subnets of the new network `body`, each
+    /// as `NAME ADDRESS`.
     pub(super) fn misfits(&self, body: &Json) -> Vec<String> {
-        let given = ADDRESSES.iter().filter_map(|key| self.endpoint["IPAMConfig"][key].as_str()).filter(|ip| !ip.is_empty());
-        given.filter(|ip| !has_subnet_for(body, ip)).map(|ip| format!("{} {ip}", self.name)).collect()
+        let given = ADDRESSES
+            .iter()
+            .filter_map(|key| self.endpoint["IPAMConfig"][key].as_str())
+            .filter(|ip| !ip.is_empty());
+        given
+            .filter(|ip| !has_subnet_for(body, ip))
+            .map(|ip| format!("{} {ip}", self.name))
+            .collect()
     }
 
-    /// Returns the container's endpoint settings without static addresses outside the subnets of the new network `body`.
+    /// Returns the container's endpoint settings without static addresses outside the subnets of
+    /// the new network `body`.
     pub(super) fn fitting(&self, body: &Json) -> Json {
         let mut endpoint = self.endpoint.clone();
         if let Some(addresses) = endpoint["IPAMConfig"].as_object_mut() {
@@ -47,26 +55,46 @@ fn is_within(address: &str, subnet: &str) -> bool {
     let Some((base, bits)) = subnet.split_once('/') else { return false };
     let Ok(bits) = bits.parse::<u32>() else { return false };
     match (address.parse(), base.parse()) {
-        (Ok(IpAddr::V4(one)), Ok(IpAddr::V4(other))) => (one.to_bits() ^ other.to_bits()).leading_zeros() >= bits.min(32),
-        (Ok(IpAddr::V6(one)), Ok(IpAddr::V6(other))) => (one.to_bits() ^ other.to_bits()).leading_zeros() >= bits.min(128),
+        (Ok(IpAddr::V4(one)), Ok(IpAddr::V4(other))) => {
+            (one.to_bits() ^ other.to_bits()).leading_zeros() >= bits.min(32)
+        }
+        (Ok(IpAddr::V6(one)), Ok(IpAddr::V6(other))) => {
+            (one.to_bits() ^ other.to_bits()).leading_zeros() >= bits.min(128)
+        }
         _ => false,
     }
 }
 
 /// Returns all containers connected to a network.
-pub(super) fn members(network: &Json, engine: &Engine, host: &mut Host) -> Result<Vec<Member>, ModuleError> {
+pub(super) fn members(
+    network: &Json,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<Vec<Member>, ModuleError> {
     let Some(network_id) = network["Id"].as_str() else { return Ok(Vec::new()) };
     // A container that was connected while stopped records only the network's name, not its ID.
     let filter = escaped(&json!({"network": [network_id, network["Name"]]}).to_string());
-    let list = host.ask_engine(engine, &format!("/containers/json?all=1&filters={filter}"))?.unwrap_or_default();
+    let list = host
+        .ask_engine(engine, &format!("/containers/json?all=1&filters={filter}"))?
+        .unwrap_or_default();
     let mut members = Vec::new();
     for id in list.as_array().into_iter().flatten().filter_map(|one| one["Id"].as_str()) {
-        let Some(container) = host.ask_engine(engine, &format!("/containers/{id}/json"))? else { continue };
-        let networks = at(&container, "NetworkSettings.Networks").as_object().cloned().unwrap_or_default();
+        let Some(container) = host.ask_engine(engine, &format!("/containers/{id}/json"))? else {
+            continue;
+        };
+        let networks =
+            at(&container, "NetworkSettings.Networks").as_object().cloned().unwrap_or_default();
         let own = network["Name"].as_str().unwrap_or_default();
-        let endpoint = networks.iter().find(|(name, endpoint)| *name == own || endpoint["NetworkID"] == network_id);
-        let name = container["Name"].as_str().unwrap_or_default().trim_start_matches('/').to_string();
-        members.push(Member { id: id.to_string(), name, endpoint: endpoint.map_or_else(|| json!({}), |(_, e)| settings(e, id)) });
+        let endpoint = networks
+            .iter()
+            .find(|(name, endpoint)| *name == own || endpoint["NetworkID"] == network_id);
+        let name =
+            container["Name"].as_str().unwrap_or_default().trim_start_matches('/').to_string();
+        members.push(Member {
+            id: id.to_string(),
+            name,
+            endpoint: endpoint.map_or_else(|| json!({}), |(_, e)| settings(e, id)),
+        });
     }
     Ok(members)
 }
@@ -74,7 +102,10 @@ pub(super) fn members(network: &Json, engine: &Engine, host: &mut Host) -> Resul
 /// Copies the old network's settings that the task omits into `body`, in particular its subnets.
 /// Does nothing if the driver changes, or with `config_from` or `config_only`.
 pub(super) fn keep(args: &Args, body: &mut Json, old: &Json) {
-    if args.config_from.is_some() || args.config_only == Some(true) || old["Driver"] != body["Driver"] {
+    if args.config_from.is_some()
+        || args.config_only == Some(true)
+        || old["Driver"] != body["Driver"]
+    {
         return;
     }
     for key in ["EnableIPv4", "EnableIPv6", "Internal", "Attachable"] {
@@ -82,9 +113,21 @@ pub(super) fn keep(args: &Args, body: &mut Json, old: &Json) {
             body[key] = old[key].clone();
         }
     }
-    if args.ipam_config.is_none() && args.ipam_driver.is_none() && at(old, "ConfigFrom.Network").as_str().is_none_or(str::is_empty) {
-        let is_wanted = |block: &&Json| body["EnableIPv6"] != false || !block["Subnet"].as_str().unwrap_or_default().contains(':');
-        let blocks: Vec<Json> = at(old, "IPAM.Config").as_array().into_iter().flatten().filter(is_wanted).cloned().collect();
+    if args.ipam_config.is_none()
+        && args.ipam_driver.is_none()
+        && at(old, "ConfigFrom.Network").as_str().is_none_or(str::is_empty)
+    {
+        let is_wanted = |block: &&Json| {
+            body["EnableIPv6"] != false
+                || !block["Subnet"].as_str().unwrap_or_default().contains(':')
+        };
+        let blocks: Vec<Json> = at(old, "IPAM.Config")
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter(is_wanted)
+            .cloned()
+            .collect();
         if !blocks.is_empty() {
             super::super::container::put(body, "IPAM.Config", json!(blocks));
         }
@@ -101,32 +144,68 @@ pub(super) fn make(body: &Json, engine: &Engine, host: &mut Host) -> Result<(), 
     let answer = host.tell_engine(engine, &Call::post("/networks/create", body))?;
     let name = body["Name"].as_str().unwrap_or_default();
     let made = answer.map(|a| a.require(&format!("cannot make the network {name}"))).transpose()?;
-    if let Some(warning) = made.and_then(|a| a.json()["Warning"].as_str().map(str::to_string)).filter(|w| !w.is_empty()) {
+    if let Some(warning) = made
+        .and_then(|a| a.json()["Warning"].as_str().map(str::to_string))
+        .filter(|w| !w.is_empty())
+    {
         host.warn(format!("Docker warning: {warning}"));
     }
     Ok(())
 }
 
 /// Connects a container to a network.
-pub(super) fn connect(network: &str, who: &str, endpoint: &Json, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
-    let call = Call::post(format!("/networks/{}/connect", escaped(network)), &json!({"Container": who, "EndpointConfig": endpoint}));
-    host.tell_engine(engine, &call)?.map(|a| a.require(&format!("{who} cannot join the network"))).transpose().map(|_| ())
+pub(super) fn connect(
+    network: &str,
+    who: &str,
+    endpoint: &Json,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let call = Call::post(
+        format!("/networks/{}/connect", escaped(network)),
+        &json!({"Container": who, "EndpointConfig": endpoint}),
+    );
+    host.tell_engine(engine, &call)?
+        .map(|a| a.require(&format!("{who} cannot join the network")))
+        .transpose()
+        .map(|_| ())
 }
 
 /// Disconnects a container from a network.
-pub(super) fn disconnect(network: &str, who: &str, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
-    let call = Call::post(format!("/networks/{}/disconnect", escaped(network)), &json!({"Container": who, "Force": true}));
-    host.tell_engine(engine, &call)?.map(|a| a.require(&format!("{who} cannot leave the network"))).transpose().map(|_| ())
+pub(super) fn disconnect(
+    network: &str,
+    who: &str,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let call = Call::post(
+        format!("/networks/{}/disconnect", escaped(network)),
+        &json!({"Container": who, "Force": true}),
+    );
+    host.tell_engine(engine, &call)?
+        .map(|a| a.require(&format!("{who} cannot leave the network")))
+        .transpose()
+        .map(|_| ())
 }
 
 /// Disconnects the members from a network and deletes it.
-fn remove(network: &str, members: &[Member], engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
+fn remove(
+    network: &str,
+    members: &[Member],
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     members.iter().try_for_each(|member| disconnect(network, &member.id, engine, host))?;
-    let answer = host.tell_engine(engine, &Call::new("DELETE", format!("/networks/{}", escaped(network))))?;
-    answer.map(|a| a.require(&format!("cannot remove the network {network}"))).transpose().map(|_| ())
+    let answer =
+        host.tell_engine(engine, &Call::new("DELETE", format!("/networks/{}", escaped(network))))?;
+    answer
+        .map(|a| a.require(&format!("cannot remove the network {network}")))
+        .transpose()
+        .map(|_| ())
 }
 
-/// Recreates a network from `body` and connects the `joining` containers. On failure, restores the old network with its `members`.
+/// Recreates a network from `body` and connects the `joining` containers. On failure, restores the
+/// old network with its `members`.
 pub(super) fn replace(
     old: &Json,
     members: &[Member],
@@ -138,21 +217,33 @@ pub(super) fn replace(
     let name = body["Name"].as_str().unwrap_or_default();
     let done = remove(name, members, engine, host)
         .and_then(|()| make(body, engine, host))
-        .and_then(|()| joining.iter().try_for_each(|(who, endpoint)| connect(name, who, endpoint, engine, host)));
+        .and_then(|()| {
+            joining
+                .iter()
+                .try_for_each(|(who, endpoint)| connect(name, who, endpoint, engine, host))
+        });
     let Err(ModuleError::Failed(mut failure)) = done else { return done };
     match restore(old, members, engine, host) {
         Ok(()) => {
             host.take_back();
             failure.message += &format!("; the network {name} is as it was before");
         }
-        Err(ModuleError::Failed(other)) => failure.message += &format!("; the old network could not be put back: {}", other.message),
+        Err(ModuleError::Failed(other)) => {
+            failure.message +=
+                &format!("; the old network could not be put back: {}", other.message)
+        }
         Err(other) => return Err(other),
     }
     Err(ModuleError::Failed(failure))
 }
 
 /// Recreates the old network if it was deleted, and reconnects its former members.
-fn restore(old: &Json, members: &[Member], engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
+fn restore(
+    old: &Json,
+    members: &[Member],
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     let name = old["Name"].as_str().unwrap_or_default();
     let now = host.ask_engine(engine, &format!("/networks/{}", escaped(name)))?.unwrap_or_default();
     if now["Id"] != old["Id"] {
@@ -161,16 +252,33 @@ fn restore(old: &Json, members: &[Member], engine: &Engine, host: &mut Host) -> 
         }
         let mut body = json!({"CheckDuplicate": true});
         let by_other = at(old, "ConfigFrom.Network").as_str().is_some_and(|from| !from.is_empty());
-        let keys = ["Name", "Driver", "Scope", "EnableIPv4", "EnableIPv6", "Internal", "Attachable", "Ingress", "ConfigOnly", "Labels"];
+        let keys = [
+            "Name",
+            "Driver",
+            "Scope",
+            "EnableIPv4",
+            "EnableIPv6",
+            "Internal",
+            "Attachable",
+            "Ingress",
+            "ConfigOnly",
+            "Labels",
+        ];
         let more: &[&str] = if by_other { &["ConfigFrom"] } else { &["IPAM", "Options"] };
         for key in keys.iter().chain(more).filter(|key| !old[**key].is_null()) {
             body[*key] = old[*key].clone();
         }
         make(&body, engine, host)?;
     }
-    let there = self::members(&host.ask_engine(engine, &format!("/networks/{}", escaped(name)))?.unwrap_or_default(), engine, host)?;
+    let there = self::members(
+        &host.ask_engine(engine, &format!("/networks/{}", escaped(name)))?.unwrap_or_default(),
+        engine,
+        host,
+    )?;
     let missing = members.iter().filter(|member| !there.iter().any(|other| other.id == member.id));
-    missing.into_iter().try_for_each(|member| connect(name, &member.id, &member.endpoint, engine, host))
+    missing
+        .into_iter()
+        .try_for_each(|member| connect(name, &member.id, &member.endpoint, engine, host))
 }
 
 #[cfg(test)]
@@ -195,8 +303,14 @@ mod tests {
         let body = |subnet: &str| json!({"IPAM": {"Config": [{"Subnet": subnet}]}});
         let endpoint = json!({"IPAMConfig": {"IPv4Address": "10.0.0.9"}, "Aliases": ["db"]});
         let member = Member { id: "1".into(), name: "store".into(), endpoint: endpoint.clone() };
-        assert_eq!((member.fitting(&body("10.0.0.0/8")), member.misfits(&body("10.0.0.0/8"))), (endpoint, vec![]));
-        assert_eq!(member.fitting(&body("10.1.0.0/16")), json!({"IPAMConfig": {}, "Aliases": ["db"]}));
+        assert_eq!(
+            (member.fitting(&body("10.0.0.0/8")), member.misfits(&body("10.0.0.0/8"))),
+            (endpoint, vec![])
+        );
+        assert_eq!(
+            member.fitting(&body("10.1.0.0/16")),
+            json!({"IPAMConfig": {}, "Aliases": ["db"]})
+        );
         assert_eq!(member.misfits(&body("10.1.0.0/16")), ["store 10.0.0.9"]);
     }
 }

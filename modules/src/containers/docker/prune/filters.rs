@@ -19,15 +19,26 @@ pub(super) struct Filters {
 }
 
 impl Filters {
-    /// Parses the filter option named `option`, rejecting filters not in `known`. `minutes_east` is the UTC offset for dates without a
-    /// zone.
-    pub(super) fn read(option: &str, given: Option<&Map>, known: &[&str], minutes_east: i64) -> Result<Filters, ModuleError> {
+    /// Parses the filter option named `option`, rejecting filters not in `known`. `minutes_east` is
+    /// the UTC offset for dates without a zone.
+    pub(super) fn read(
+        option: &str,
+        given: Option<&Map>,
+        known: &[&str],
+        minutes_east: i64,
+    ) -> Result<Filters, ModuleError> {
         let mut filters = Filters::default();
         for (name, value) in given.into_iter().flatten() {
             let name = name.to_string();
-            let texts: Vec<String> =
-                value.as_list().map_or_else(|| vec![super::super::text(value)], |all| all.iter().map(super::super::text).collect());
-            let wrong = |text: &str| ModuleError::from(Failure::new(format!("{option}: `{text}` is no value for the filter {name}")));
+            let texts: Vec<String> = value.as_list().map_or_else(
+                || vec![super::super::text(value)],
+                |all| all.iter().map(super::super::text).collect(),
+            );
+            let wrong = |text: &str| {
+                ModuleError::from(Failure::new(format!(
+                    "{option}: `{text}` is no value for the filter {name}"
+                )))
+            };
             let truth = |text: &str| match text.to_lowercase().as_str() {
                 "true" | "1" => Ok(true),
                 "false" | "0" => Ok(false),
@@ -40,7 +51,10 @@ impl Filters {
             }
             for text in &texts {
                 match name.as_str() {
-                    "until" => filters.until = Some(parse_timestamp(text, minutes_east).ok_or_else(|| wrong(text))?),
+                    "until" => {
+                        filters.until =
+                            Some(parse_timestamp(text, minutes_east).ok_or_else(|| wrong(text))?)
+                    }
                     "label" => filters.labels.push(text.clone()),
                     "label!" => filters.without.push(text.clone()),
                     "dangling" => filters.dangling = Some(truth(text)?),
@@ -51,10 +65,13 @@ impl Filters {
         Ok(filters)
     }
 
-    /// Returns true if an object with this creation time and these labels passes the `until` and label filters.
+    /// Returns true if an object with this creation time and these labels passes the `until` and
+    /// label filters.
     pub(super) fn admit(&self, created: &Json, labels: &Json) -> bool {
-        let created = created.as_f64().or_else(|| created.as_str().and_then(|text| parse_timestamp(text, 0)));
-        let old_enough = self.until.is_none_or(|until| created.is_some_and(|created| created < until));
+        let created =
+            created.as_f64().or_else(|| created.as_str().and_then(|text| parse_timestamp(text, 0)));
+        let old_enough =
+            self.until.is_none_or(|until| created.is_some_and(|created| created < until));
         let has = |label: &String| match label.split_once('=') {
             Some((name, value)) => labels[name] == value,
             None => labels.get(label).is_some(),
@@ -63,7 +80,8 @@ impl Filters {
     }
 }
 
-/// Parses a time as Docker does, into seconds since 1970: a duration before now, a Unix timestamp, or a date with optional time and zone.
+/// Parses a time as Docker does, into seconds since 1970: a duration before now, a Unix timestamp,
+/// or a date with optional time and zone.
 fn parse_timestamp(text: &str, minutes_east: i64) -> Option<f64> {
     if let Ok(seconds) = text.parse() {
         return Some(seconds);
@@ -78,7 +96,9 @@ fn parse_timestamp(text: &str, minutes_east: i64) -> Option<f64> {
     if let Some(time) = rest.strip_prefix('T') {
         let end = time.find(['Z', '+', '-']).unwrap_or(time.len());
         let mut parts = time[..end].split(':').map(|part| part.parse::<f64>().ok());
-        seconds = parts.next()?? * 3600.0 + parts.next().unwrap_or(Some(0.0))? * 60.0 + parts.next().unwrap_or(Some(0.0))?;
+        seconds = parts.next()?? * 3600.0
+            + parts.next().unwrap_or(Some(0.0))? * 60.0
+            + parts.next().unwrap_or(Some(0.0))?;
         rest = &time[end..];
     }
     let east = match rest.split_at_checked(1) {
@@ -93,11 +113,17 @@ fn parse_timestamp(text: &str, minutes_east: i64) -> Option<f64> {
     };
     // Compute days since 1970 in the Gregorian calendar, with years starting in March.
     let (year, month) = if month > 2 { (year, month - 3) } else { (year - 1, month + 9) };
-    let days = year * 365 + year.div_euclid(4) - year.div_euclid(100) + year.div_euclid(400) + (month * 153 + 2) / 5 + day - 1 - 719_468;
+    let days = year * 365 + year.div_euclid(4) - year.div_euclid(100)
+        + year.div_euclid(400)
+        + (month * 153 + 2) / 5
+        + day
+        - 1
+        - 719_468;
     Some((days * 86400 - east * 60) as f64 + seconds)
 }
 
-/// Converts a task's filters to the JSON of Docker's `filters` parameter: a list of strings per name.
+/// Converts a task's filters to the JSON of Docker's `filters` parameter: a list of strings per
+/// name.
 pub(crate) fn filtered(given: Option<&Map>) -> Json {
     let all = given.into_iter().flatten().map(|(name, value): (&Value, &Value)| {
         let texts: Vec<String> = match value.as_list() {
@@ -132,9 +158,13 @@ mod tests {
 
     #[test]
     fn what_is_meant() {
-        let of = |json: Json| Filters::read("x", Value::from_json(&json).as_map(), &["until", "label", "label!"], 0).map_err(|_| ());
+        let of = |json: Json| {
+            Filters::read("x", Value::from_json(&json).as_map(), &["until", "label", "label!"], 0)
+                .map_err(|_| ())
+        };
         let old = json!(1_600_000_000);
-        let filters = of(json!({"until": "2023-01-01", "label": ["a", "b=1"], "label!": "keep"})).unwrap();
+        let filters =
+            of(json!({"until": "2023-01-01", "label": ["a", "b=1"], "label!": "keep"})).unwrap();
         assert!(filters.admit(&old, &json!({"a": "x", "b": "1"})));
         assert!(!filters.admit(&old, &json!({"a": "x", "b": "2"})));
         assert!(!filters.admit(&old, &json!({"a": "x", "b": "1", "keep": ""})));

@@ -38,7 +38,9 @@ impl Containers {
                 Some((name, planned)) => all.push(as_listed(name, planned, container)),
             }
         }
-        for (name, planned) in foreseen.iter().filter(|(_, planned)| !matches!(planned, Value::Null)) {
+        for (name, planned) in
+            foreseen.iter().filter(|(_, planned)| !matches!(planned, Value::Null))
+        {
             if !all.iter().any(|known| name_of(known) == name) {
                 all.push(as_listed(name, planned, &json!({})));
             }
@@ -48,8 +50,10 @@ impl Containers {
 
     /// Returns the containers to prune: those that are not running and pass the filters.
     pub(super) fn spare(&self, filters: &Filters, sizes: &Sizes) -> Vec<Spare> {
-        let ended =
-            |c: &&Json| matches!(c["State"].as_str(), Some("created" | "exited" | "dead")) && filters.admit(&c["Created"], &c["Labels"]);
+        let ended = |c: &&Json| {
+            matches!(c["State"].as_str(), Some("created" | "exited" | "dead"))
+                && filters.admit(&c["Created"], &c["Labels"])
+        };
         let spare = |c: &Json| {
             let id = c["Id"].as_str()?;
             Some(Spare {
@@ -68,13 +72,19 @@ impl Containers {
     }
 
     fn have_volume(&self, name: &str) -> bool {
-        self.0.iter().any(|c| c["Mounts"].as_array().into_iter().flatten().any(|mount| mount["Name"] == name))
+        self.0.iter().any(|c| {
+            c["Mounts"].as_array().into_iter().flatten().any(|mount| mount["Name"] == name)
+        })
     }
 
     /// Returns true if any container is attached to the network.
     fn are_in(&self, network: &Json) -> bool {
-        let is = |(name, endpoint): (&String, &Json)| network["Name"] == **name || endpoint["NetworkID"] == network["Id"];
-        self.0.iter().any(|c| at(c, "NetworkSettings.Networks").as_object().into_iter().flatten().any(is))
+        let is = |(name, endpoint): (&String, &Json)| {
+            network["Name"] == **name || endpoint["NetworkID"] == network["Id"]
+        };
+        self.0
+            .iter()
+            .any(|c| at(c, "NetworkSettings.Networks").as_object().into_iter().flatten().any(is))
     }
 }
 
@@ -99,12 +109,16 @@ fn as_listed(name: &str, planned: &Value, listed: &Json) -> Json {
 pub(super) struct Sizes(HashMap<String, i64>);
 
 impl Sizes {
-    /// Queries Docker's disk usage, for which it scans all files of volumes. An error response gives no sizes.
+    /// Queries Docker's disk usage, for which it scans all files of volumes. An error response
+    /// gives no sizes.
     pub(super) fn ask(minor: u32, engine: &Engine, host: &mut Host) -> Result<Sizes, ModuleError> {
         // Before API 1.52, the lists are top-level fields. Later versions return them only with
         // `verbose`.
         let path = if minor >= 52 { "/system/df?verbose=1" } else { "/system/df" };
-        let call = Call { patience: Some(engine.timeout.max(Duration::from_secs(600))), ..Call::new("GET", path) };
+        let call = Call {
+            patience: Some(engine.timeout.max(Duration::from_secs(600))),
+            ..Call::new("GET", path)
+        };
         let mut sizes = HashMap::new();
         // Pruning continues even if the sizes are unavailable.
         collect_sizes(&host.question_engine(engine, &call)?.json(), &mut sizes);
@@ -120,7 +134,8 @@ impl Sizes {
 /// The key under which the sizes of all unused build records are summed up.
 const CACHE: &str = "build cache";
 
-/// Walks a `/system/df` response and collects the reclaimable bytes of containers, images, volumes and the build cache into `sizes`.
+/// Walks a `/system/df` response and collects the reclaimable bytes of containers, images, volumes
+/// and the build cache into `sizes`.
 fn collect_sizes(json: &Json, sizes: &mut HashMap<String, i64>) {
     match json {
         Json::Array(items) => items.iter().for_each(|item| collect_sizes(item, sizes)),
@@ -129,7 +144,8 @@ fn collect_sizes(json: &Json, sizes: &mut HashMap<String, i64>) {
             let text = |key: &str| json[key].as_str().map(str::to_string);
             let found = if let Some(in_use) = json["InUse"].as_bool() {
                 let spare = !in_use && json["Shared"] != true;
-                *sizes.entry(CACHE.into()).or_default() += number("Size").filter(|_| spare).unwrap_or(0);
+                *sizes.entry(CACHE.into()).or_default() +=
+                    number("Size").filter(|_| spare).unwrap_or(0);
                 None
             } else if let Some(usage) = json.get("UsageData") {
                 text("Name").zip(usage["Size"].as_i64().filter(|size| *size >= 0))
@@ -147,7 +163,8 @@ fn collect_sizes(json: &Json, sizes: &mut HashMap<String, i64>) {
     }
 }
 
-/// Returns the images to prune: those that no container uses and that pass the filters; only untagged ones unless `dangling` is false.
+/// Returns the images to prune: those that no container uses and that pass the filters; only
+/// untagged ones unless `dangling` is false.
 pub(super) fn images(
     containers: &Containers,
     filters: &Filters,
@@ -157,12 +174,19 @@ pub(super) fn images(
 ) -> Result<Vec<Spare>, ModuleError> {
     let listed = host.ask_engine(engine, "/images/json")?.unwrap_or_default();
     let foreseen = host.foreseen("image");
-    let gone = |name: &str| foreseen.iter().any(|(known, state)| known == name && matches!(state, Value::Null));
+    let gone = |name: &str| {
+        foreseen.iter().any(|(known, state)| known == name && matches!(state, Value::Null))
+    };
     let mut out = Vec::new();
     for image in listed.as_array().into_iter().flatten() {
         let id = image["Id"].as_str().unwrap_or_default();
-        let tags: Vec<&str> =
-            image["RepoTags"].as_array().into_iter().flatten().filter_map(Json::as_str).filter(|t| !t.starts_with("<none>")).collect();
+        let tags: Vec<&str> = image["RepoTags"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter_map(Json::as_str)
+            .filter(|t| !t.starts_with("<none>"))
+            .collect();
         let meant = tags.is_empty() || filters.dangling == Some(false);
         if !meant
             || containers.have_image(image)
@@ -176,7 +200,10 @@ pub(super) fn images(
         let untagged = tags.iter().map(|tag| json!({"Untagged": tag}));
         out.push(Spare {
             name: tags.first().map_or_else(|| short_id(id).to_string(), ToString::to_string),
-            paths: names.iter().map(|name| format!("/images/{}", crate::containers::docker::image::path_of(name))).collect(),
+            paths: names
+                .iter()
+                .map(|name| format!("/images/{}", crate::containers::docker::image::path_of(name)))
+                .collect(),
             shown: untagged.chain([json!({"Deleted": id})]).collect(),
             size: sizes.0.get(id).copied(),
         });
@@ -184,9 +211,14 @@ pub(super) fn images(
     Ok(out)
 }
 
-/// Returns the networks to prune: those that pass the filters and that no container or service uses. A stopped container counts, as it
-/// could not start without its network.
-pub(super) fn networks(containers: &Containers, filters: &Filters, engine: &Engine, host: &mut Host) -> Result<Vec<Spare>, ModuleError> {
+/// Returns the networks to prune: those that pass the filters and that no container or service
+/// uses. A stopped container counts, as it could not start without its network.
+pub(super) fn networks(
+    containers: &Containers,
+    filters: &Filters,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<Vec<Spare>, ModuleError> {
     let listed = host.ask_engine(engine, "/networks")?.unwrap_or_default();
     let foreseen = host.foreseen("network");
     // Only swarm managers can list services.
@@ -195,7 +227,9 @@ pub(super) fn networks(containers: &Containers, filters: &Filters, engine: &Engi
     let mut out = Vec::new();
     for network in listed.as_array().into_iter().flatten() {
         let name = network["Name"].as_str().unwrap_or_default();
-        let own = ["bridge", "host", "none"].contains(&name) || network["Ingress"] == true || network["ConfigOnly"] == true;
+        let own = ["bridge", "host", "none"].contains(&name)
+            || network["Ingress"] == true
+            || network["ConfigOnly"] == true;
         if own
             || containers.are_in(network)
             || !filters.admit(&network["Created"], &network["Labels"])
@@ -206,20 +240,30 @@ pub(super) fn networks(containers: &Containers, filters: &Filters, engine: &Engi
         let id = network["Id"].as_str().unwrap_or_default();
         let used = services.as_array().into_iter().flatten().any(|service| {
             let joined = [at(service, "Spec.TaskTemplate.Networks"), at(service, "Spec.Networks")];
-            joined.into_iter().filter_map(Json::as_array).flatten().any(|n| n["Target"] == id || n["Target"] == name)
+            joined
+                .into_iter()
+                .filter_map(Json::as_array)
+                .flatten()
+                .any(|n| n["Target"] == id || n["Target"] == name)
         });
         // Some networks contain endpoints of Docker itself, whose keys are not container IDs.
         let details = host.ask_engine(engine, &format!("/networks/{id}"))?.unwrap_or_default();
-        let strangers = details["Containers"].as_object().into_iter().flatten().any(|(id, _)| id.len() != 64);
+        let strangers =
+            details["Containers"].as_object().into_iter().flatten().any(|(id, _)| id.len() != 64);
         if !used && !strangers {
-            out.push(Spare { name: name.into(), paths: vec![format!("/networks/{id}")], shown: vec![json!(name)], size: None });
+            out.push(Spare {
+                name: name.into(),
+                paths: vec![format!("/networks/{id}")],
+                shown: vec![json!(name)],
+                size: None,
+            });
         }
     }
     Ok(out)
 }
 
-/// Returns the volumes to prune: those that no container uses and that pass the filters. Since API 1.42, named ones only with the filter
-/// `all`.
+/// Returns the volumes to prune: those that no container uses and that pass the filters. Since API
+/// 1.42, named ones only with the filter `all`.
 pub(super) fn volumes(
     containers: &Containers,
     filters: &Filters,
@@ -243,7 +287,12 @@ pub(super) fn volumes(
             continue;
         }
         let path = format!("/volumes/{}", host::clients::docker::escaped(name));
-        out.push(Spare { name: name.into(), paths: vec![path], shown: vec![json!(name)], size: sizes.0.get(name).copied() });
+        out.push(Spare {
+            name: name.into(),
+            paths: vec![path],
+            shown: vec![json!(name)],
+            size: sizes.0.get(name).copied(),
+        });
     }
     Ok(out)
 }
@@ -257,8 +306,7 @@ mod tests {
         let container = json!({"Id": "c", "Names": ["/c"], "SizeRw": 5, "Mounts": []});
         let image = json!({"Id": "i", "Size": 9, "SharedSize": 4});
         let volume = json!({"Name": "v", "UsageData": {"Size": 7, "RefCount": 0}});
-        let records =
-            json!([{"ID": "a", "InUse": false, "Shared": false, "Size": 3}, {"ID": "b", "InUse": true, "Shared": false, "Size": 8}]);
+        let records = json!([{"ID": "a", "InUse": false, "Shared": false, "Size": 3}, {"ID": "b", "InUse": true, "Shared": false, "Size": 8}]);
         for answer in [
             json!({"LayersSize": 1, "Containers": [container], "Images": [image], "Volumes": [volume], "BuildCache": records}),
             json!({"ContainersUsage": {"Items": [container]}, "ImagesUsage": {"TotalSize": 9, "Items": [image]}, "VolumesUsage": {"Items": [volume]},

@@ -111,24 +111,45 @@ fn local_node_state(engine: &Engine, host: &mut Host) -> Result<String, ModuleEr
     Ok(at(&info, "Swarm.LocalNodeState").as_str().unwrap_or("inactive").to_string())
 }
 
-/// Returns the swarm settings that the task gives, as tuples of option name, path in the spec and value.
+/// Returns the swarm settings that the task gives, as tuples of option name, path in the spec and
+/// value.
 fn wanted(args: &Args) -> Vec<(&'static str, &'static str, Json)> {
     let number = |given: Option<i64>| given.map(|n| json!(n));
     let all = [
         ("name", "Name", args.name.as_ref().map(|n| json!(n))),
         ("labels", "Labels", args.labels.as_ref().map(texts)),
-        ("task_history_retention_limit", "Orchestration.TaskHistoryRetentionLimit", number(args.task_history_retention_limit)),
+        (
+            "task_history_retention_limit",
+            "Orchestration.TaskHistoryRetentionLimit",
+            number(args.task_history_retention_limit),
+        ),
         ("snapshot_interval", "Raft.SnapshotInterval", number(args.snapshot_interval)),
         ("keep_old_snapshots", "Raft.KeepOldSnapshots", number(args.keep_old_snapshots)),
-        ("log_entries_for_slow_followers", "Raft.LogEntriesForSlowFollowers", number(args.log_entries_for_slow_followers)),
+        (
+            "log_entries_for_slow_followers",
+            "Raft.LogEntriesForSlowFollowers",
+            number(args.log_entries_for_slow_followers),
+        ),
         ("heartbeat_tick", "Raft.HeartbeatTick", number(args.heartbeat_tick)),
         ("election_tick", "Raft.ElectionTick", number(args.election_tick)),
-        ("dispatcher_heartbeat_period", "Dispatcher.HeartbeatPeriod", number(args.dispatcher_heartbeat_period)),
+        (
+            "dispatcher_heartbeat_period",
+            "Dispatcher.HeartbeatPeriod",
+            number(args.dispatcher_heartbeat_period),
+        ),
         ("node_cert_expiry", "CAConfig.NodeCertExpiry", number(args.node_cert_expiry)),
         ("ca_force_rotate", "CAConfig.ForceRotate", number(args.ca_force_rotate)),
         // Docker stores certificates with one trailing newline.
-        ("signing_ca_cert", SIGNING_CA_PATH, args.signing_ca_cert.as_ref().map(|c| json!(format!("{}\n", c.trim())))),
-        ("autolock_managers", "EncryptionConfig.AutoLockManagers", args.autolock_managers.map(|a| json!(a))),
+        (
+            "signing_ca_cert",
+            SIGNING_CA_PATH,
+            args.signing_ca_cert.as_ref().map(|c| json!(format!("{}\n", c.trim()))),
+        ),
+        (
+            "autolock_managers",
+            "EncryptionConfig.AutoLockManagers",
+            args.autolock_managers.map(|a| json!(a)),
+        ),
     ];
     all.into_iter().filter_map(|(option, path, wanted)| Some((option, path, wanted?))).collect()
 }
@@ -163,7 +184,12 @@ fn put(json: &mut Json, path: &str, value: Json) {
 
 /// Handles `state: present`: initialises a swarm if the node is not in one or `force` is set;
 /// otherwise updates its settings and rotates tokens as requested.
-fn present(args: &Args, state: &str, engine: &Engine, host: &mut Host) -> Result<Outcome, ModuleError> {
+fn present(
+    args: &Args,
+    state: &str,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<Outcome, ModuleError> {
     let settings = wanted(args);
     let ended = |outcome: Outcome, host: &mut Host| facts(outcome, engine, host);
     if state != "active" || args.force {
@@ -184,15 +210,25 @@ fn present(args: &Args, state: &str, engine: &Engine, host: &mut Host) -> Result
                 body[key] = value;
             }
         }
-        let mut change = Change::new(Action::Create, "swarm", "swarm").field("state", state, "active");
+        let mut change =
+            Change::new(Action::Create, "swarm", "swarm").field("state", state, "active");
         for (option, _, value) in &settings {
             change = change.field(option, Value::Null, crate::containers::docker::value(value));
         }
         host.make_so(change, Value::str("active"), |host| {
-            let call = Call { patience: Some(Duration::from_secs(120)), ..Call::post("/swarm/init", &body) };
-            host.tell_engine(engine, &call)?.map(|a| a.require("Can not create a new Swarm Cluster")).transpose().map(|_| ())
+            let call = Call {
+                patience: Some(Duration::from_secs(120)),
+                ..Call::post("/swarm/init", &body)
+            };
+            host.tell_engine(engine, &call)?
+                .map(|a| a.require("Can not create a new Swarm Cluster"))
+                .transpose()
+                .map(|_| ())
         })?;
-        return ended(Outcome::new().with("actions", vec!["New Swarm cluster created".to_string()]), host);
+        return ended(
+            Outcome::new().with("actions", vec!["New Swarm cluster created".to_string()]),
+            host,
+        );
     }
     if host.remembered("swarm", "swarm").is_some() {
         return ended(Outcome::new(), host);
@@ -201,18 +237,25 @@ fn present(args: &Args, state: &str, engine: &Engine, host: &mut Host) -> Result
         // A worker cannot read the swarm's settings.
         return ended(Outcome::new(), host);
     };
-    let differing: Vec<_> = settings.iter().filter(|(_, path, value)| current_setting(&there, path) != value).collect();
+    let differing: Vec<_> =
+        settings.iter().filter(|(_, path, value)| current_setting(&there, path) != value).collect();
     if differing.is_empty() && !args.rotate_manager_token && !args.rotate_worker_token {
         return ended(Outcome::new().with("actions", vec!["No modification".to_string()]), host);
     }
     let mut after = there["Spec"].clone();
     let mut change = Change::new(Action::Update, "swarm", "swarm");
     for (option, path, value) in differing {
-        change =
-            change.field(option, crate::containers::docker::value(current_setting(&there, path)), crate::containers::docker::value(value));
+        change = change.field(
+            option,
+            crate::containers::docker::value(current_setting(&there, path)),
+            crate::containers::docker::value(value),
+        );
         set(args, &mut after, path, value);
     }
-    for (option, on) in [("rotate_worker_token", args.rotate_worker_token), ("rotate_manager_token", args.rotate_manager_token)] {
+    for (option, on) in [
+        ("rotate_worker_token", args.rotate_worker_token),
+        ("rotate_manager_token", args.rotate_manager_token),
+    ] {
         if on {
             change = change.field(option, false, true);
         }
@@ -224,13 +267,16 @@ fn present(args: &Args, state: &str, engine: &Engine, host: &mut Host) -> Result
         args.rotate_manager_token
     );
     host.make_so(change, Value::str("active"), |host| {
-        host.tell_engine(engine, &Call::post(path, &after))?.map(|a| a.require("Can not update a Swarm Cluster")).transpose()?;
+        host.tell_engine(engine, &Call::post(path, &after))?
+            .map(|a| a.require("Can not update a Swarm Cluster"))
+            .transpose()?;
         await_ca_rotation(engine, host)
     })?;
     ended(Outcome::new().with("actions", vec!["Swarm cluster updated".to_string()]), host)
 }
 
-/// Waits for a root CA rotation to finish, before which the swarm reports the old CA. Only warns on timeout.
+/// Waits for a root CA rotation to finish, before which the swarm reports the old CA. Only warns on
+/// timeout.
 fn await_ca_rotation(engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
     for _ in 0..engine.timeout.as_secs() {
         if swarm(engine, host)?.is_none_or(|swarm| swarm["RootRotationInProgress"] != true) {
@@ -238,7 +284,10 @@ fn await_ca_rotation(engine: &Engine, host: &mut Host) -> Result<(), ModuleError
         }
         host.pause(Duration::from_secs(1))?;
     }
-    host.warn("nodes that cannot be reached still have certificates of the swarm's last authority".to_string());
+    host.warn(
+        "nodes that cannot be reached still have certificates of the swarm's last authority"
+            .to_string(),
+    );
     Ok(())
 }
 
@@ -248,7 +297,8 @@ fn swarm(engine: &Engine, host: &mut Host) -> Result<Option<Json>, ModuleError> 
     Ok(if answer.status == 200 { Some(answer.json()) } else { None })
 }
 
-/// Adds `swarm_facts` to the outcome, with join tokens and unlock key marked secret; unknown if this plan changes the swarm.
+/// Adds `swarm_facts` to the outcome, with join tokens and unlock key marked secret; unknown if
+/// this plan changes the swarm.
 fn facts(outcome: Outcome, engine: &Engine, host: &mut Host) -> Result<Outcome, ModuleError> {
     if host.remembered("swarm", "swarm").is_some() {
         return Ok(outcome.with_unknown("swarm_facts"));
@@ -263,24 +313,39 @@ fn facts(outcome: Outcome, engine: &Engine, host: &mut Host) -> Result<Outcome, 
     Ok(outcome.with("swarm_facts", veiled(&facts, &SECRETS)))
 }
 
-fn join(args: &Args, state: &str, engine: &Engine, host: &mut Host) -> Result<Outcome, ModuleError> {
+fn join(
+    args: &Args,
+    state: &str,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<Outcome, ModuleError> {
     if state == "active" {
-        return Ok(Outcome::new().with("actions", vec!["This node is already part of a swarm.".to_string()]));
+        return Ok(Outcome::new()
+            .with("actions", vec!["This node is already part of a swarm.".to_string()]));
     }
     let (Some(token), Some(others)) = (&args.join_token, &args.remote_addrs) else {
-        return Err(ModuleError::failed("state is join but all of the following are missing: remote_addrs, join_token"));
+        return Err(ModuleError::failed(
+            "state is join but all of the following are missing: remote_addrs, join_token",
+        ));
     };
-    let mut body = json!({"ListenAddr": args.listen_addr, "RemoteAddrs": others, "JoinToken": token});
-    for (key, given) in [("AdvertiseAddr", &args.advertise_addr), ("DataPathAddr", &args.data_path_addr)] {
+    let mut body =
+        json!({"ListenAddr": args.listen_addr, "RemoteAddrs": others, "JoinToken": token});
+    for (key, given) in
+        [("AdvertiseAddr", &args.advertise_addr), ("DataPathAddr", &args.data_path_addr)]
+    {
         if let Some(given) = given {
             body[key] = json!(given);
         }
     }
-    let change =
-        Change::new(Action::Update, "swarm", "swarm").field("state", state, "active").field("managers", Value::Null, others.clone());
+    let change = Change::new(Action::Update, "swarm", "swarm")
+        .field("state", state, "active")
+        .field("managers", Value::Null, others.clone());
     host.make_so(change, Value::str(JOINED), |host| {
-        let call = Call { patience: Some(Duration::from_secs(120)), ..Call::post("/swarm/join", &body) };
-        host.tell_engine(engine, &call)?.map(|a| a.require("Can not join the Swarm Cluster")).transpose()?;
+        let call =
+            Call { patience: Some(Duration::from_secs(120)), ..Call::post("/swarm/join", &body) };
+        host.tell_engine(engine, &call)?
+            .map(|a| a.require("Can not join the Swarm Cluster"))
+            .transpose()?;
         // Joining continues in the background.
         for _ in 0..100 {
             match local_node_state(engine, host)?.as_str() {
@@ -294,14 +359,27 @@ fn join(args: &Args, state: &str, engine: &Engine, host: &mut Host) -> Result<Ou
     Ok(Outcome::new().with("actions", vec!["New node is added to swarm cluster".to_string()]))
 }
 
-fn leave(args: &Args, state: &str, engine: &Engine, host: &mut Host) -> Result<Outcome, ModuleError> {
+fn leave(
+    args: &Args,
+    state: &str,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<Outcome, ModuleError> {
     if state == "inactive" {
-        return Ok(Outcome::new().with("actions", vec!["This node is not part of a swarm.".to_string()]));
+        return Ok(
+            Outcome::new().with("actions", vec!["This node is not part of a swarm.".to_string()])
+        );
     }
     let change = Change::new(Action::Update, "swarm", "swarm").field("state", state, "inactive");
     host.make_so(change, Value::str("inactive"), |host| {
-        let call = Call { patience: Some(Duration::from_secs(120)), ..Call::new("POST", format!("/swarm/leave?force={}", args.force)) };
-        host.tell_engine(engine, &call)?.map(|a| a.require("This node can not leave the Swarm Cluster")).transpose().map(|_| ())
+        let call = Call {
+            patience: Some(Duration::from_secs(120)),
+            ..Call::new("POST", format!("/swarm/leave?force={}", args.force))
+        };
+        host.tell_engine(engine, &call)?
+            .map(|a| a.require("This node can not leave the Swarm Cluster"))
+            .transpose()
+            .map(|_| ())
     })?;
     Ok(Outcome::new().with("actions", vec!["Node has left the swarm cluster".to_string()]))
 }
@@ -309,7 +387,9 @@ fn leave(args: &Args, state: &str, engine: &Engine, host: &mut Host) -> Result<O
 /// Carries out `state: remove`: removes the node `node_id` from the swarm, if it is in it.
 fn remove(args: &Args, engine: &Engine, host: &mut Host) -> Result<Outcome, ModuleError> {
     let Some(id) = &args.node_id else {
-        return Err(ModuleError::failed("state is remove but all of the following are missing: node_id"));
+        return Err(ModuleError::failed(
+            "state is remove but all of the following are missing: node_id",
+        ));
     };
     let path = format!("/nodes/{}", escaped(id));
     let there = match host.remembered("swarm node", id) {
@@ -319,10 +399,17 @@ fn remove(args: &Args, engine: &Engine, host: &mut Host) -> Result<Outcome, Modu
     if there.is_none() {
         return Ok(Outcome::new().with("actions", Value::list([])));
     }
-    let change = Change::new(Action::Delete, "swarm node", id.as_str()).field("state", "present", Value::Null);
+    let change = Change::new(Action::Delete, "swarm node", id.as_str()).field(
+        "state",
+        "present",
+        Value::Null,
+    );
     host.make_so(change, Value::Null, |host| {
         let call = Call::new("DELETE", format!("{path}?force={}", args.force));
-        host.tell_engine(engine, &call)?.map(|a| a.require("Can not remove the node from the Swarm Cluster")).transpose().map(|_| ())
+        host.tell_engine(engine, &call)?
+            .map(|a| a.require("Can not remove the node from the Swarm Cluster"))
+            .transpose()
+            .map(|_| ())
     })?;
     Ok(Outcome::new().with("actions", vec![format!("Node is removed from swarm cluster: {id}")]))
 }

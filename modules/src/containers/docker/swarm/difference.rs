@@ -31,15 +31,24 @@ impl Stack {
     /// Returns true if the stack `name` has no services, secrets, configs or networks of its own.
     pub(super) fn is_empty(&self, name: &str) -> bool {
         let own = |network: &Json| network["Labels"]["com.docker.stack.namespace"] == name;
-        self.services.is_empty() && self.secrets.is_empty() && self.configs.is_empty() && !self.networks.iter().any(own)
+        self.services.is_empty()
+            && self.secrets.is_empty()
+            && self.configs.is_empty()
+            && !self.networks.iter().any(own)
     }
 
     /// Returns the name and spec of each service.
     pub(super) fn specs(&self) -> Vec<(String, Json)> {
-        self.services.iter().map(|s| (at(s, "Spec.Name").as_str().unwrap_or_default().to_string(), s["Spec"].clone())).collect()
+        self.services
+            .iter()
+            .map(|s| {
+                (at(s, "Spec.Name").as_str().unwrap_or_default().to_string(), s["Spec"].clone())
+            })
+            .collect()
     }
 
-    /// Adds to `change` a field for everything that these intercepted API requests of Docker's CLI would alter.
+    /// Adds to `change` a field for everything that these intercepted API requests of Docker's CLI
+    /// would alter.
     pub(super) fn differences(&self, wishes: &[Wish], change: Change) -> Change {
         wishes.iter().fold(change, |change, wish| self.difference(wish, change))
     }
@@ -52,7 +61,11 @@ impl Stack {
         if id == "create" {
             let image = at(&wish.body, "TaskTemplate.ContainerSpec.Image");
             let what = if image.is_null() { "present".into() } else { value(image) };
-            return change.field(&format!("{noun} {}", text(&wish.body["Name"])), Value::Null, what);
+            return change.field(
+                &format!("{noun} {}", text(&wish.body["Name"])),
+                Value::Null,
+                what,
+            );
         }
         let all = match kind {
             "services" => &self.services,
@@ -60,7 +73,10 @@ impl Stack {
             "secrets" => &self.secrets,
             _ => &self.configs,
         };
-        let there = all.iter().find(|one| one["ID"] == id || one["Id"] == id).map_or(&Json::Null, |one| &one["Spec"]);
+        let there = all
+            .iter()
+            .find(|one| one["ID"] == id || one["Id"] == id)
+            .map_or(&Json::Null, |one| &one["Spec"]);
         let title = format!("{noun} {}", text(&there["Name"]));
         if wish.method == "DELETE" {
             return change.field(&title, "present", Value::Null);
@@ -73,13 +89,15 @@ impl Stack {
         add_differences(&title, &before, &after, change)
     }
 
-    /// Normalises a spec for comparison: drops empty values, defaults and secret and config IDs, and replaces network IDs by names. `key`
-    /// is the field that holds `json`.
+    /// Normalises a spec for comparison: drops empty values, defaults and secret and config IDs,
+    /// and replaces network IDs by names. `key` is the field that holds `json`.
     fn normalise(&self, key: &str, json: &Json) -> Json {
         match json {
             Json::Object(map) => {
-                let kept = map.iter().filter(|(key, _)| !matches!(key.as_str(), "SecretID" | "ConfigID"));
-                let mut out: Map<String, Json> = kept.map(|(key, inner)| (key.clone(), self.normalise(key, inner))).collect();
+                let kept =
+                    map.iter().filter(|(key, _)| !matches!(key.as_str(), "SecretID" | "ConfigID"));
+                let mut out: Map<String, Json> =
+                    kept.map(|(key, inner)| (key.clone(), self.normalise(key, inner))).collect();
                 out.retain(|_, inner| !inner.is_null());
                 if key == "EndpointSpec" && out.get("Mode").is_some_and(|mode| mode == "vip") {
                     out.remove("Mode");
@@ -90,8 +108,14 @@ impl Stack {
                 if out.is_empty() { Json::Null } else { Json::Object(out) }
             }
             Json::Array(items) if items.is_empty() => Json::Null,
-            Json::Array(items) => Json::Array(items.iter().map(|item| self.normalise(key, item)).collect()),
-            Json::String(text) if text.is_empty() || DOCKER_DEFAULTS.contains(&(key, text.as_str())) => Json::Null,
+            Json::Array(items) => {
+                Json::Array(items.iter().map(|item| self.normalise(key, item)).collect())
+            }
+            Json::String(text)
+                if text.is_empty() || DOCKER_DEFAULTS.contains(&(key, text.as_str())) =>
+            {
+                Json::Null
+            }
             Json::String(_) if key == "Target" => {
                 let network = self.networks.iter().find(|network| network["Id"] == *json);
                 network.map_or_else(|| json.clone(), |network| network["Name"].clone())
@@ -107,7 +131,8 @@ fn text(json: &Json) -> &str {
     json.as_str().unwrap_or_default()
 }
 
-/// Compares two JSON values recursively and adds a field to `change` for each difference, named by its path.
+/// Compares two JSON values recursively and adds a field to `change` for each difference, named by
+/// its path.
 fn add_differences(name: &str, before: &Json, after: &Json, change: Change) -> Change {
     if before == after {
         return change;
@@ -115,7 +140,8 @@ fn add_differences(name: &str, before: &Json, after: &Json, change: Change) -> C
     let empty = Map::new();
     match (before, after) {
         (Json::Object(_), Json::Object(_) | Json::Null) | (Json::Null, Json::Object(_)) => {
-            let (before, after) = (before.as_object().unwrap_or(&empty), after.as_object().unwrap_or(&empty));
+            let (before, after) =
+                (before.as_object().unwrap_or(&empty), after.as_object().unwrap_or(&empty));
             let keys = before.keys().chain(after.keys().filter(|key| !before.contains_key(*key)));
             keys.fold(change, |change, key| {
                 // Omit these nesting levels from field names, and skip the CLI's label, which
@@ -125,29 +151,49 @@ fn add_differences(name: &str, before: &Json, after: &Json, change: Change) -> C
                     "com.docker.stack.image" => return change,
                     key => format!("{name} {key}"),
                 };
-                add_differences(&name, before.get(key).unwrap_or(&Json::Null), after.get(key).unwrap_or(&Json::Null), change)
+                add_differences(
+                    &name,
+                    before.get(key).unwrap_or(&Json::Null),
+                    after.get(key).unwrap_or(&Json::Null),
+                    change,
+                )
             })
         }
         _ if name.ends_with(" Env") => env_differences(name, before, after, change),
-        (Json::Array(before), Json::Array(after)) if before.len() == 1 && after.len() == 1 && after[0].is_object() => {
+        (Json::Array(before), Json::Array(after))
+            if before.len() == 1 && after.len() == 1 && after[0].is_object() =>
+        {
             add_differences(name, &before[0], &after[0], change)
         }
         _ => change.field(name, value(before), value(after)),
     }
 }
 
-/// Adds a field to `change` for each environment variable that differs, with its values marked secret.
+/// Adds a field to `change` for each environment variable that differs, with its values marked
+/// secret.
 fn env_differences(name: &str, before: &Json, after: &Json, change: Change) -> Change {
     let pairs = |json: &Json| -> Vec<(String, String)> {
         let lines = json.as_array().into_iter().flatten().map(text);
-        lines.map(|line| line.split_once('=').unwrap_or((line, ""))).map(|(k, v)| (k.to_string(), v.to_string())).collect()
+        lines
+            .map(|line| line.split_once('=').unwrap_or((line, "")))
+            .map(|(k, v)| (k.to_string(), v.to_string()))
+            .collect()
     };
     let (before, after) = (pairs(before), pairs(after));
-    let of = |all: &[(String, String)], name: &str| all.iter().find(|(n, _)| n == name).map(|(_, v)| v.clone());
-    let names = before.iter().chain(after.iter().filter(|(name, _)| of(&before, name).is_none())).map(|(name, _)| name);
+    let of = |all: &[(String, String)], name: &str| {
+        all.iter().find(|(n, _)| n == name).map(|(_, v)| v.clone())
+    };
+    let names = before
+        .iter()
+        .chain(after.iter().filter(|(name, _)| of(&before, name).is_none()))
+        .map(|(name, _)| name);
     names.fold(change, |change, variable| match (of(&before, variable), of(&after, variable)) {
         (is, wanted) if is == wanted => change,
-        (is, wanted) => change.field(&format!("{name} {variable}"), Value::from(is).into_secret(), Value::from(wanted).into_secret()),
+        (is, wanted) => change.field(
+            &format!("{name} {variable}"),
+            Value::from(is).into_secret(),
+            Value::from(wanted).into_secret(),
+        ),
     })
 }
 
@@ -178,7 +224,11 @@ mod tests {
 
     fn fields(stack: &Stack, wish: Wish) -> Vec<(String, String, String)> {
         let change = stack.differences(&[wish], Change::new(Action::Update, "stack", "app"));
-        change.fields.into_iter().map(|f| (f.name, f.before.redacted().to_string(), f.after.redacted().to_string())).collect()
+        change
+            .fields
+            .into_iter()
+            .map(|f| (f.name, f.before.redacted().to_string(), f.after.redacted().to_string()))
+            .collect()
     }
 
     fn update(body: Json) -> Wish {
@@ -197,7 +247,9 @@ mod tests {
         sent["TaskTemplate"]["ContainerSpec"]["Image"] = json!("web:2");
         sent["TaskTemplate"]["ContainerSpec"]["Env"] = json!(["A=1", "KEY=new"]);
         sent["Mode"]["Replicated"]["Replicas"] = json!(0);
-        let shown = |name: &str, before: &str, after: &str| (name.to_string(), before.to_string(), after.to_string());
+        let shown = |name: &str, before: &str, after: &str| {
+            (name.to_string(), before.to_string(), after.to_string())
+        };
         assert_eq!(
             fields(&stack, update(sent)),
             [
@@ -212,8 +264,14 @@ mod tests {
     fn what_comes_and_goes() {
         let (stack, sent) = service();
         let made = Wish { method: "POST".into(), path: "/services/create".into(), body: sent };
-        assert_eq!(fields(&stack, made), [("service app_web".into(), "None".into(), "web:1".into())]);
+        assert_eq!(
+            fields(&stack, made),
+            [("service app_web".into(), "None".into(), "web:1".into())]
+        );
         let gone = Wish { method: "DELETE".into(), path: "/services/s1".into(), body: Json::Null };
-        assert_eq!(fields(&stack, gone), [("service app_web".into(), "present".into(), "None".into())]);
+        assert_eq!(
+            fields(&stack, gone),
+            [("service app_web".into(), "present".into(), "None".into())]
+        );
     }
 }

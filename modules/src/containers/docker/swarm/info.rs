@@ -82,31 +82,51 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
     let facts = ["can_talk_to_docker", "docker_swarm_active", "docker_swarm_manager"];
-    let refused = |halt: ModuleError| facts.into_iter().fold(halt, |halt, fact| halt.telling(fact, false));
+    let refused =
+        |halt: ModuleError| facts.into_iter().fold(halt, |halt, fact| halt.telling(fact, false));
     let info = host.ask_engine(&engine, "/info").map_err(refused)?.unwrap_or_default();
     let active = at(&info, "Swarm.LocalNodeState") == "active";
     let manager = active && at(&info, "Swarm.ControlAvailable") == true;
-    let told = [("can_talk_to_docker", true), ("docker_swarm_active", active), ("docker_swarm_manager", manager)];
+    let told = [
+        ("can_talk_to_docker", true),
+        ("docker_swarm_active", active),
+        ("docker_swarm_manager", manager),
+    ];
     if !manager {
-        let failure = Failure::new("Error running docker swarm module: must run on swarm manager node");
-        let failure = told.iter().fold(failure, |failure, (name, truth)| failure.with(name, *truth));
+        let failure =
+            Failure::new("Error running docker swarm module: must run on swarm manager node");
+        let failure =
+            told.iter().fold(failure, |failure, (name, truth)| failure.with(name, *truth));
         return Err(host.premature(failure));
     }
     let swarm = host.ask_engine(&engine, "/swarm")?.unwrap_or_default();
-    let mut outcome =
-        told.iter().fold(Outcome::new(), |outcome, (name, truth)| outcome.with(name, *truth)).with("swarm_facts", veiled(&swarm, &SECRETS));
+    let mut outcome = told
+        .iter()
+        .fold(Outcome::new(), |outcome, (name, truth)| outcome.with(name, *truth))
+        .with("swarm_facts", veiled(&swarm, &SECRETS));
     for (what, wanted, filters) in [
         ("nodes", args.nodes, &args.nodes_filters),
         ("services", args.services, &args.services_filters),
         ("tasks", args.tasks, &args.tasks_filters),
     ] {
         if wanted {
-            let path = format!("/{what}?filters={}", escaped(&filtered(filters.as_ref()).to_string()));
+            let path =
+                format!("/{what}?filters={}", escaped(&filtered(filters.as_ref()).to_string()));
             let list = host.ask_engine(&engine, &path)?.unwrap_or_default();
-            let hosts =
-                if args.verbose_output || what == "nodes" { Json::Null } else { host.ask_engine(&engine, "/nodes")?.unwrap_or_default() };
-            let shown = |item: &Json| if args.verbose_output { value(item) } else { value(&summarize(what, item, &hosts)) };
-            outcome = outcome.with(what, Value::list(list.as_array().into_iter().flatten().map(shown)));
+            let hosts = if args.verbose_output || what == "nodes" {
+                Json::Null
+            } else {
+                host.ask_engine(&engine, "/nodes")?.unwrap_or_default()
+            };
+            let shown = |item: &Json| {
+                if args.verbose_output {
+                    value(item)
+                } else {
+                    value(&summarize(what, item, &hosts))
+                }
+            };
+            outcome =
+                outcome.with(what, Value::list(list.as_array().into_iter().flatten().map(shown)));
         }
     }
     if args.unlock_key {
@@ -116,7 +136,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome)
 }
 
-/// Summarises a node, service or task in the columns that Docker's CLI lists. `what` is `nodes`, `services` or `tasks`.
+/// Summarises a node, service or task in the columns that Docker's CLI lists. `what` is `nodes`,
+/// `services` or `tasks`.
 fn summarize(what: &str, item: &Json, nodes: &Json) -> Json {
     let nodes = nodes.as_array().map_or(&[][..], Vec::as_slice);
     match what {

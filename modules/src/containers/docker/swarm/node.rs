@@ -45,14 +45,18 @@ pub(super) fn named(hostname: &str, nodes: &[Json]) -> Vec<Json> {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
     let key = args.hostname.as_str();
-    if matches!(host.remembered("swarm", "swarm"), Some(Value::Str(state)) if state.as_ref() == "active") {
+    if matches!(host.remembered("swarm", "swarm"), Some(Value::Str(state)) if state.as_ref() == "active")
+    {
         return Err(ModuleError::Unknown(format!("the node {key}: the swarm comes first")));
     }
     let nodes = host.ask_engine(&engine, "/nodes")?.unwrap_or_default();
     let found = named(key, nodes.as_array().map_or(&[], Vec::as_slice));
     let [node] = found.as_slice() else {
-        let message =
-            if found.is_empty() { format!("Node {key} not found") } else { format!("several nodes are called {key}: give the ID") };
+        let message = if found.is_empty() {
+            format!("Node {key} not found")
+        } else {
+            format!("several nodes are called {key}: give the ID")
+        };
         return Err(host.premature(Failure::new(message)));
     };
     let before = match host.remembered("swarm node", key) {
@@ -61,9 +65,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let mut after = before.clone();
     let mut change = Change::new(Action::Update, "swarm node", key);
-    for (field, path, wanted) in
-        [("availability", "Availability", args.availability.map(|a| a.word())), ("role", "Role", args.role.map(|r| r.word()))]
-    {
+    for (field, path, wanted) in [
+        ("availability", "Availability", args.availability.map(|a| a.word())),
+        ("role", "Role", args.role.map(|r| r.word())),
+    ] {
         if let Some(wanted) = wanted.filter(|wanted| before[path] != *wanted) {
             change = change.field(field, value(&before[path]), wanted);
             after[path] = json!(wanted);
@@ -79,14 +84,21 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     labels.extend(given.unwrap_or_default());
     if labels != old {
-        change = change.field("labels", value(&Json::Object(old)), value(&Json::Object(labels.clone())));
+        change =
+            change.field("labels", value(&Json::Object(old)), value(&Json::Object(labels.clone())));
         after["Labels"] = Json::Object(labels);
     }
     let id = node["ID"].as_str().unwrap_or_default();
     if !change.fields.is_empty() {
-        let call = Call::post(format!("/nodes/{}/update?version={}", escaped(id), at(node, "Version.Index")), &after);
+        let call = Call::post(
+            format!("/nodes/{}/update?version={}", escaped(id), at(node, "Version.Index")),
+            &after,
+        );
         host.make_so(change, Value::from_json(&after), |host| {
-            host.tell_engine(&engine, &call)?.map(|a| a.require(&format!("Failed to update node {key}"))).transpose().map(|_| ())
+            host.tell_engine(&engine, &call)?
+                .map(|a| a.require(&format!("Failed to update node {key}")))
+                .transpose()
+                .map(|_| ())
         })?;
     }
     if host.remembered("swarm node", key).is_some() {

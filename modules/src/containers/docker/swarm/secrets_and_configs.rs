@@ -43,42 +43,71 @@ struct Existing {
 const DIGEST_LABEL: &str = "ansible_key";
 const VERSION_LABEL: &str = "ansible_version";
 
-pub(super) fn converge(wanted: &Wanted<'_>, engine: &Engine, host: &mut Host) -> Result<Outcome, ModuleError> {
+pub(super) fn converge(
+    wanted: &Wanted<'_>,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<Outcome, ModuleError> {
     let Wanted { kind, name, .. } = wanted;
     let memory = format!("swarm {kind}");
     if let Some(known) = host.remembered(&memory, name) {
         // An earlier task in the plan handled it, so only different content is a change.
         let digest = content(wanted, host)?.map(|c| digest(&c));
-        let settled = if wanted.present { known.to_string() == digest.clone().unwrap_or_default() } else { matches!(known, Value::Null) };
+        let settled = if wanted.present {
+            known.to_string() == digest.clone().unwrap_or_default()
+        } else {
+            matches!(known, Value::Null)
+        };
         if !settled {
-            let change = Change::new(if wanted.present { Action::Update } else { Action::Delete }, &memory, *name);
+            let change = Change::new(
+                if wanted.present { Action::Update } else { Action::Delete },
+                &memory,
+                *name,
+            );
             host.make_so(change.field("content", "(other)", "(new)"), digest.into(), |_| Ok(()))?;
         }
-        return Ok(if wanted.present { Outcome::new().with_unknown(&format!("{kind}_id")) } else { Outcome::new() });
+        return Ok(if wanted.present {
+            Outcome::new().with_unknown(&format!("{kind}_id"))
+        } else {
+            Outcome::new()
+        });
     }
     let mut there = list(wanted, engine, host)?;
     let remove = |one: &Existing, host: &mut Host| {
-        let answer = host.tell_engine(engine, &Call::new("DELETE", format!("/{kind}s/{}", escaped(&one.id))))?;
-        answer.map(|a| a.require(&format!("Error removing {kind} {}", one.name))).transpose().map(|_| ())
+        let answer = host
+            .tell_engine(engine, &Call::new("DELETE", format!("/{kind}s/{}", escaped(&one.id))))?;
+        answer
+            .map(|a| a.require(&format!("Error removing {kind} {}", one.name)))
+            .transpose()
+            .map(|_| ())
     };
     if !wanted.present {
         if !there.is_empty() {
-            let change = Change::new(Action::Delete, &memory, *name).field("state", "present", Value::Null);
-            host.make_so(change, Value::Null, |host| there.iter().try_for_each(|one| remove(one, host)))?;
+            let change =
+                Change::new(Action::Delete, &memory, *name).field("state", "present", Value::Null);
+            host.make_so(change, Value::Null, |host| {
+                there.iter().try_for_each(|one| remove(one, host))
+            })?;
         }
         return Ok(Outcome::new());
     }
     let Some(content) = content(wanted, host)? else {
-        return Err(ModuleError::failed("state is present but any of the following are missing: data, data_src"));
+        return Err(ModuleError::failed(
+            "state is present but any of the following are missing: data, data_src",
+        ));
     };
     let digest = digest(&content);
     let given = wanted.labels.map(texts).and_then(|l| l.as_object().cloned()).unwrap_or_default();
     let newest = there.last();
     let same = newest.is_some_and(|one| {
         let labelled = one.labels.get(DIGEST_LABEL).and_then(Json::as_str);
-        labelled.is_none_or(|known| known == digest) && given.iter().all(|(k, v)| one.labels.get(k) == Some(v)) && !wanted.force
+        labelled.is_none_or(|known| known == digest)
+            && given.iter().all(|(k, v)| one.labels.get(k) == Some(v))
+            && !wanted.force
     });
-    let outcome = |id: &str, full: &str| Outcome::new().with(&format!("{kind}_id"), id).with(&format!("{kind}_name"), full);
+    let outcome = |id: &str, full: &str| {
+        Outcome::new().with(&format!("{kind}_id"), id).with(&format!("{kind}_name"), full)
+    };
     if let Some(one) = newest.filter(|_| same) {
         if !one.labels.contains_key(DIGEST_LABEL) && one.data != Some(STANDARD.encode(&content)) {
             let name = &one.name;
@@ -100,11 +129,9 @@ pub(super) fn converge(wanted: &Wanted<'_>, engine: &Engine, host: &mut Host) ->
         body["Templating"] = json!({"Name": driver});
     }
     let before = newest.and_then(|one| one.labels.get(DIGEST_LABEL)).map_or(Value::Null, value);
-    let change = Change::new(if newest.is_some() { Action::Update } else { Action::Create }, &memory, *name).field(
-        "sha224",
-        before,
-        digest.as_str(),
-    );
+    let change =
+        Change::new(if newest.is_some() { Action::Update } else { Action::Create }, &memory, *name)
+            .field("sha224", before, digest.as_str());
     let mut id = String::new();
     host.make_so(change, Value::str(&digest), |host| {
         let old = if wanted.rolling { Vec::new() } else { std::mem::take(&mut there) };
@@ -119,12 +146,17 @@ pub(super) fn converge(wanted: &Wanted<'_>, engine: &Engine, host: &mut Host) ->
             remove(&trial, host)?;
         }
         old.iter().try_for_each(|one| remove(one, host))?;
-        id = create(kind, &body, engine, host).map_err(|why| restore_old(why, kind, &old, engine, host))?;
+        id = create(kind, &body, engine, host)
+            .map_err(|why| restore_old(why, kind, &old, engine, host))?;
         // Versions that a service still uses cannot be deleted and are kept.
-        let spare = there.len().saturating_sub(usize::try_from(wanted.keep.max(1) - 1).unwrap_or(0));
+        let spare =
+            there.len().saturating_sub(usize::try_from(wanted.keep.max(1) - 1).unwrap_or(0));
         if wanted.rolling && wanted.keep >= 0 {
             for one in there.iter().take(spare) {
-                host.tell_engine(engine, &Call::new("DELETE", format!("/{kind}s/{}", escaped(&one.id))))?;
+                host.tell_engine(
+                    engine,
+                    &Call::new("DELETE", format!("/{kind}s/{}", escaped(&one.id))),
+                )?;
             }
         }
         Ok(())
@@ -137,9 +169,18 @@ pub(super) fn converge(wanted: &Wanted<'_>, engine: &Engine, host: &mut Host) ->
 }
 
 /// Creates a secret or config and returns its ID.
-fn create(kind: &str, body: &Json, engine: &Engine, host: &mut Host) -> Result<String, ModuleError> {
-    let answer = host.tell_engine(engine, &Call::post(format!("/{kind}s/create"), body))?.unwrap_or_default();
-    let made = answer.require(&format!("Error creating {kind} {}", body["Name"].as_str().unwrap_or_default()))?.json();
+fn create(
+    kind: &str,
+    body: &Json,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<String, ModuleError> {
+    let answer = host
+        .tell_engine(engine, &Call::post(format!("/{kind}s/create"), body))?
+        .unwrap_or_default();
+    let made = answer
+        .require(&format!("Error creating {kind} {}", body["Name"].as_str().unwrap_or_default()))?
+        .json();
     Ok(made["ID"].as_str().unwrap_or_default().to_string())
 }
 
@@ -156,14 +197,27 @@ fn trial_name(name: &str) -> String {
     format!("{}.successor", name.chars().take(54).collect::<String>())
 }
 
-/// Recreates the deleted old configs after a failed replacement; secrets cannot be, as their content is unreadable. Returns `why` with a
-/// note on each.
-fn restore_old(why: ModuleError, kind: &str, old: &[Existing], engine: &Engine, host: &mut Host) -> ModuleError {
+/// Recreates the deleted old configs after a failed replacement; secrets cannot be, as their
+/// content is unreadable. Returns `why` with a note on each.
+fn restore_old(
+    why: ModuleError,
+    kind: &str,
+    old: &[Existing],
+    engine: &Engine,
+    host: &mut Host,
+) -> ModuleError {
     let ModuleError::Failed(mut failure) = why else { return why };
     for one in old {
-        let body = one.data.as_ref().map(|data| json!({"Name": one.name, "Data": data, "Labels": one.labels}));
+        let body = one
+            .data
+            .as_ref()
+            .map(|data| json!({"Name": one.name, "Data": data, "Labels": one.labels}));
         let back = body.is_some_and(|body| create(kind, &body, engine, host).is_ok());
-        failure.message += &format!("; the {kind} {} {}", one.name, if back { "is as it was before" } else { "is gone" });
+        failure.message += &format!(
+            "; the {kind} {} {}",
+            one.name,
+            if back { "is as it was before" } else { "is gone" }
+        );
     }
     ModuleError::Failed(failure)
 }
@@ -173,10 +227,13 @@ fn digest(content: &[u8]) -> String {
     Sha224::digest(content).iter().map(|b| format!("{b:02x}")).collect()
 }
 
-/// Returns the bytes given by `data`, Base64-decoded if asked, or read from `data_src`; `None` if neither is set.
+/// Returns the bytes given by `data`, Base64-decoded if asked, or read from `data_src`; `None` if
+/// neither is set.
 fn content(wanted: &Wanted<'_>, host: &mut Host) -> Result<Option<Vec<u8>>, ModuleError> {
     match (wanted.data, wanted.data_src) {
-        (Some(_), Some(_)) => Err(ModuleError::failed("parameters are mutually exclusive: data|data_src")),
+        (Some(_), Some(_)) => {
+            Err(ModuleError::failed("parameters are mutually exclusive: data|data_src"))
+        }
         (Some(text), None) if wanted.data_is_b64 => {
             let bytes = STANDARD.decode(text.split_whitespace().collect::<String>());
             bytes.map(Some).map_err(|e| ModuleError::failed(format!("data is not Base64: {e}")))
@@ -184,19 +241,37 @@ fn content(wanted: &Wanted<'_>, host: &mut Host) -> Result<Option<Vec<u8>>, Modu
         (Some(text), None) => Ok(Some(byte_text::restored(text))),
         (None, Some(path)) => {
             let read = host.files().read(path)?;
-            read.map(Some).ok_or_else(|| Failure::new(format!("Error while reading {}: there is no such file", path.display())).into())
+            read.map(Some).ok_or_else(|| {
+                Failure::new(format!(
+                    "Error while reading {}: there is no such file",
+                    path.display()
+                ))
+                .into()
+            })
         }
         (None, None) => Ok(None),
     }
 }
 
-/// Returns the swarm's secrets or configs with this name, or its `NAME_vN` versions if rolling, the newest last.
-fn list(wanted: &Wanted<'_>, engine: &Engine, host: &mut Host) -> Result<Vec<Existing>, ModuleError> {
+/// Returns the swarm's secrets or configs with this name, or its `NAME_vN` versions if rolling, the
+/// newest last.
+fn list(
+    wanted: &Wanted<'_>,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<Vec<Existing>, ModuleError> {
     let filter = json!({"name": [wanted.name]}).to_string();
-    let answer = host.question_engine(engine, &Call::new("GET", format!("/{}s?filters={}", wanted.kind, escaped(&filter))))?;
+    let answer = host.question_engine(
+        engine,
+        &Call::new("GET", format!("/{}s?filters={}", wanted.kind, escaped(&filter))),
+    )?;
     if answer.status == 503 {
         // The node is not a swarm manager. In a plan, an earlier task may make it one.
-        return Err(host.premature(Failure::new(format!("Error accessing {}s: {}", wanted.kind, answer.message()))));
+        return Err(host.premature(Failure::new(format!(
+            "Error accessing {}s: {}",
+            wanted.kind,
+            answer.message()
+        ))));
     }
     let found = answer.require(&format!("Error accessing {}s", wanted.kind))?.json();
     let mut all: Vec<Existing> = found
@@ -206,12 +281,19 @@ fn list(wanted: &Wanted<'_>, engine: &Engine, host: &mut Host) -> Result<Vec<Exi
         .map(|one| Existing {
             id: one["ID"].as_str().unwrap_or_default().to_string(),
             name: at(one, "Spec.Name").as_str().unwrap_or_default().to_string(),
-            version: at(one, "Spec.Labels.ansible_version").as_str().and_then(|v| v.parse().ok()).unwrap_or(0),
+            version: at(one, "Spec.Labels.ansible_version")
+                .as_str()
+                .and_then(|v| v.parse().ok())
+                .unwrap_or(0),
             labels: at(one, "Spec.Labels").as_object().cloned().unwrap_or_default(),
             data: at(one, "Spec.Data").as_str().map(str::to_string),
         })
         .filter(|one| match wanted.rolling {
-            true => one.name.strip_prefix(wanted.name).and_then(|rest| rest.strip_prefix("_v")).is_some_and(|v| v.parse::<i64>().is_ok()),
+            true => one
+                .name
+                .strip_prefix(wanted.name)
+                .and_then(|rest| rest.strip_prefix("_v"))
+                .is_some_and(|v| v.parse::<i64>().is_ok()),
             false => one.name == wanted.name,
         })
         .collect();

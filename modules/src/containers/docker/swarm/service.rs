@@ -268,32 +268,50 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         None => find_service(key, &engine, host)?,
     };
     let answer = |changes: Vec<String>, rebuilt: bool, service: Value| {
-        Outcome::new().with("changes", changes).with("rebuilt", rebuilt).with("swarm_service", service)
+        Outcome::new()
+            .with("changes", changes)
+            .with("rebuilt", rebuilt)
+            .with("swarm_service", service)
     };
     let id = there["ID"].as_str().unwrap_or_default().to_string();
     let remove = |host: &mut Host| {
         let call = Call::new("DELETE", format!("/services/{}", escaped(&id)));
-        host.tell_engine(&engine, &call)?.map(|a| a.require(&format!("cannot remove the service {key}"))).transpose().map(|_| ())
+        host.tell_engine(&engine, &call)?
+            .map(|a| a.require(&format!("cannot remove the service {key}")))
+            .transpose()
+            .map(|_| ())
     };
     if args.state == State::Absent {
         if there.is_null() {
             return Ok(answer(Vec::new(), false, Value::map::<&str>([])));
         }
-        let change = Change::new(Action::Delete, "swarm service", key).field("state", "present", Value::Null);
+        let change = Change::new(Action::Delete, "swarm service", key).field(
+            "state",
+            "present",
+            Value::Null,
+        );
         host.make_so(change, Value::Null, remove)?;
         return Ok(answer(Vec::new(), false, Value::map::<&str>([])));
     }
     if args.image.is_none() {
-        return Err(ModuleError::failed("state is present but all of the following are missing: image"));
+        return Err(ModuleError::failed(
+            "state is present but all of the following are missing: image",
+        ));
     }
     let parts = spec::parts(args, &engine, host)?;
     let now = &there["Spec"];
     let planned = &there["Planned"];
     let shown = |part: &Part| planned.get(part.path).cloned().unwrap_or_else(|| part.read(now));
-    let differing = parts.iter().filter(|part| there.is_null() || !satisfies(part.shape, part.strictness(), &part.wanted, &shown(part)));
+    let differing = parts.iter().filter(|part| {
+        there.is_null() || !satisfies(part.shape, part.strictness(), &part.wanted, &shown(part))
+    });
     let mode = mode_of(now);
     let anew = !there.is_null() && mode != args.mode.word();
-    let mut change = Change::new(if there.is_null() { Action::Create } else { Action::Update }, "swarm service", key);
+    let mut change = Change::new(
+        if there.is_null() { Action::Create } else { Action::Update },
+        "swarm service",
+        key,
+    );
     for part in differing {
         let before = if there.is_null() { Value::Null } else { value(&shown(part)) };
         change = change.field(part.name, before, value(&part.wanted));
@@ -301,7 +319,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if anew {
         change = change.field("mode", mode, args.mode.word());
     }
-    let changes: Vec<String> = if there.is_null() { Vec::new() } else { change.fields.iter().map(|f| f.name.clone()).collect() };
+    let changes: Vec<String> = if there.is_null() {
+        Vec::new()
+    } else {
+        change.fields.iter().map(|f| f.name.clone()).collect()
+    };
     if args.force_update && !there.is_null() {
         change = change.field("force_update", false, true);
     }
@@ -326,12 +348,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         _ if !there.is_null() && !anew => now["Mode"].clone(),
         Mode::Replicated => json!({"Replicated": {"Replicas": replicas}}),
         Mode::Global => json!({"Global": {}}),
-        Mode::ReplicatedJob => json!({"ReplicatedJob": {"TotalCompletions": replicas, "MaxConcurrent": replicas}}),
+        Mode::ReplicatedJob => {
+            json!({"ReplicatedJob": {"TotalCompletions": replicas, "MaxConcurrent": replicas}})
+        }
     };
     for part in &parts {
         spec::put(&mut wanted, part.path, part.wanted.clone());
     }
-    let count = at(now, "TaskTemplate.ForceUpdate").as_i64().unwrap_or(0) + i64::from(args.force_update);
+    let count =
+        at(now, "TaskTemplate.ForceUpdate").as_i64().unwrap_or(0) + i64::from(args.force_update);
     spec::put(&mut wanted, "TaskTemplate.ForceUpdate", json!(count));
     let becomes = json!({"ID": "", "Spec": wanted, "Planned": parts.iter().map(|p| (p.path.to_string(), p.wanted.clone())).collect::<serde_json::Map<_, _>>()});
     host.make_so(change, Value::from_json(&becomes), |host| {
@@ -344,10 +369,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             format!("/services/{}/update?version={}", escaped(&id), at(&there, "Version.Index"))
         };
         // The nodes pull the image with the credentials in this request.
-        let repository = args.image.as_deref().map(|image| image_parts(image).0).unwrap_or_default();
-        let headers = credentials(repository, host)?.map(|auth| ("X-Registry-Auth", auth)).into_iter().collect();
+        let repository =
+            args.image.as_deref().map(|image| image_parts(image).0).unwrap_or_default();
+        let headers = credentials(repository, host)?
+            .map(|auth| ("X-Registry-Auth", auth))
+            .into_iter()
+            .collect();
         let answer = host.tell_engine(&engine, &Call { headers, ..Call::post(path, &wanted) })?;
-        let answer = answer.map(|a| a.require(&format!("cannot make the service {key} so"))).transpose();
+        let answer =
+            answer.map(|a| a.require(&format!("cannot make the service {key} so"))).transpose();
         let answer = match answer {
             Err(ModuleError::Failed(mut failure)) if anew => {
                 // The old service was deleted because its mode is immutable and names are unique.
@@ -360,14 +390,23 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             }
             other => other?,
         };
-        for warning in answer.map(|a| a.json()).iter().flat_map(|a| a["Warnings"].as_array().cloned().unwrap_or_default()) {
+        for warning in answer
+            .map(|a| a.json())
+            .iter()
+            .flat_map(|a| a["Warnings"].as_array().cloned().unwrap_or_default())
+        {
             host.warn(format!("Docker warning: {}", warning.as_str().unwrap_or_default()));
         }
         let after = find_service(key, &engine, host)?;
-        match parts.iter().find(|part| !satisfies(part.shape, part.strictness(), &part.wanted, &part.read(&after["Spec"]))) {
-            Some(part) => {
-                Err(Failure::new(format!("the service {key} did not converge: its {} is {}", part.name, part.read(&after["Spec"]))).into())
-            }
+        match parts.iter().find(|part| {
+            !satisfies(part.shape, part.strictness(), &part.wanted, &part.read(&after["Spec"]))
+        }) {
+            Some(part) => Err(Failure::new(format!(
+                "the service {key} did not converge: its {} is {}",
+                part.name,
+                part.read(&after["Spec"])
+            ))
+            .into()),
             None => Ok(()),
         }
     })?;
@@ -377,12 +416,24 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Returns the service with this name, or null if there is none.
 fn find_service(name: &str, engine: &Engine, host: &mut Host) -> Result<Json, ModuleError> {
     let filter = json!({"name": [name]}).to_string();
-    let answer = host.question_engine(engine, &Call::new("GET", format!("/services?filters={}", escaped(&filter))))?;
+    let answer = host.question_engine(
+        engine,
+        &Call::new("GET", format!("/services?filters={}", escaped(&filter))),
+    )?;
     if answer.status == 503 {
-        return Err(host.premature(Failure::new(answer.message()).hint("services are made on a manager of a swarm: see `docker_swarm`")));
+        return Err(host.premature(
+            Failure::new(answer.message())
+                .hint("services are made on a manager of a swarm: see `docker_swarm`"),
+        ));
     }
     let found = answer.require("cannot list services")?.json();
-    Ok(found.as_array().into_iter().flatten().find(|s| at(s, "Spec.Name") == name).cloned().unwrap_or_default())
+    Ok(found
+        .as_array()
+        .into_iter()
+        .flatten()
+        .find(|s| at(s, "Spec.Name") == name)
+        .cloned()
+        .unwrap_or_default())
 }
 
 fn mode_of(spec: &Json) -> &'static str {
@@ -407,16 +458,26 @@ mod tests {
         let server = Server::start(&[
             ("/services?filters=%7B%22name%22%3A%5B%22web%22%5D%7D", "200 OK", "[]"),
             ("/distribution/registry%3A5000/there%3A1/json", "200 OK", found),
-            ("/distribution/registry%3A5000/to-come%3A1/json", "404 Not Found", r#"{"message": "manifest unknown"}"#),
+            (
+                "/distribution/registry%3A5000/to-come%3A1/json",
+                "404 Not Found",
+                r#"{"message": "manifest unknown"}"#,
+            ),
         ]);
         let mut bench = Bench::new();
         let args = |image: &str| json!({"name": "web", "image": format!("registry:5000/{image}:1"), "resolve_image": true, "docker_host": server.url});
         let plan = bench.run(false, &MODULE, args("there"));
-        let image = plan.changes[0].fields.iter().find(|field| field.name == "image").map(|field| field.after.to_string());
+        let image = plan.changes[0]
+            .fields
+            .iter()
+            .find(|field| field.name == "image")
+            .map(|field| field.after.to_string());
         assert_eq!(image.as_deref(), Some("registry:5000/there:1@sha256:12"));
         bench.host.forget();
         match bench.run(false, &MODULE, args("to-come")).result {
-            Err(ModuleError::Unknown(why)) => assert!(why.contains("registry:5000/to-come:1: manifest unknown"), "{why}"),
+            Err(ModuleError::Unknown(why)) => {
+                assert!(why.contains("registry:5000/to-come:1: manifest unknown"), "{why}")
+            }
             other => panic!("a plan cannot know yet: {other:?}"),
         }
         assert!(bench.failure(&MODULE, args("to-come")).contains("manifest unknown"));

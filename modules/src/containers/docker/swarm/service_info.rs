@@ -73,12 +73,18 @@ pub(super) const ROLLBACK: [(&str, &str); 6] = [
 
 /// Returns the path of a service option in Docker's spec, and the shape by which it is compared.
 pub(super) fn place(name: &str) -> (&'static str, Shape) {
-    PARTS.iter().find(|(known, ..)| *known == name).map_or(("", Value), |(_, path, shape)| (path, *shape))
+    PARTS
+        .iter()
+        .find(|(known, ..)| *known == name)
+        .map_or(("", Value), |(_, path, shape)| (path, *shape))
 }
 
-/// Returns the non-default options that the service has but the task omits, with their values: an update drops them.
+/// Returns the non-default options that the service has but the task omits, with their values: an
+/// update drops them.
 pub(super) fn spare(given: &[Part], spec: &Json) -> Vec<(&'static str, Json)> {
-    let others = PARTS.iter().filter(|(name, ..)| *name != "replicas" && given.iter().all(|part| part.name != *name));
+    let others = PARTS
+        .iter()
+        .filter(|(name, ..)| *name != "replicas" && given.iter().all(|part| part.name != *name));
     let set = others.map(|(name, path, _)| (*name, at(spec, path).clone()));
     set.filter(|(name, is)| !same(is, &Json::Null) && *is != default_value(name)).collect()
 }
@@ -100,11 +106,16 @@ fn default_value(name: &str) -> Json {
     }
 }
 
-/// Builds the return value `swarm_service`: every option as the task wants it, null where not given.
+/// Builds the return value `swarm_service`: every option as the task wants it, null where not
+/// given.
 pub(super) fn told(parts: &[Part], mode: &str, replicas: &Json) -> Json {
     let wanted = |name: &str| parts.iter().find(|part| part.name == name).map(|part| &part.wanted);
-    let mut out: serde_json::Map<String, Json> =
-        PARTS.iter().map(|(name, ..)| (name.to_string(), wanted(name).map_or(Json::Null, |wanted| to_task_form(name, wanted)))).collect();
+    let mut out: serde_json::Map<String, Json> = PARTS
+        .iter()
+        .map(|(name, ..)| {
+            (name.to_string(), wanted(name).map_or(Json::Null, |wanted| to_task_form(name, wanted)))
+        })
+        .collect();
     out.insert("mode".into(), json!(mode));
     out.insert("replicas".into(), replicas.clone());
     let disabled = wanted("healthcheck").map(|check| check["Test"] == json!(["NONE"]));
@@ -117,8 +128,12 @@ pub(super) fn told(parts: &[Part], mode: &str, replicas: &Json) -> Json {
 
 /// Converts an option's value from the form of Docker's spec to that of a task.
 fn to_task_form(name: &str, wanted: &Json) -> Json {
-    let one = |from: &Json, names: &[(&str, &str)]| names.iter().map(|(name, path)| (name.to_string(), at(from, path).clone())).collect();
-    let each = |names: &[(&str, &str)]| wanted.as_array().into_iter().flatten().map(|item| one(item, names)).collect::<Json>();
+    let one = |from: &Json, names: &[(&str, &str)]| {
+        names.iter().map(|(name, path)| (name.to_string(), at(from, path).clone())).collect()
+    };
+    let each = |names: &[(&str, &str)]| {
+        wanted.as_array().into_iter().flatten().map(|item| one(item, names)).collect::<Json>()
+    };
     let given = |mut all: Json| {
         all.as_object_mut().into_iter().for_each(|all| all.retain(|_, value| !value.is_null()));
         all
@@ -127,15 +142,28 @@ fn to_task_form(name: &str, wanted: &Json) -> Json {
     match name {
         "limit_cpu" | "reserve_cpu" => json!(wanted.as_f64().map(|share| share / 1e9)),
         "hosts" => {
-            let lines = wanted.as_array().into_iter().flatten().filter_map(Json::as_str).filter_map(|line| line.split_once(' '));
+            let lines = wanted
+                .as_array()
+                .into_iter()
+                .flatten()
+                .filter_map(Json::as_str)
+                .filter_map(|line| line.split_once(' '));
             lines.map(|(address, name)| (name.to_string(), json!(address))).collect()
         }
-        "publish" => {
-            each(&[("protocol", "Protocol"), ("mode", "PublishMode"), ("published_port", "PublishedPort"), ("target_port", "TargetPort")])
-        }
+        "publish" => each(&[
+            ("protocol", "Protocol"),
+            ("mode", "PublishMode"),
+            ("published_port", "PublishedPort"),
+            ("target_port", "TargetPort"),
+        ]),
         "networks" => {
             let names = [("id", "Target"), ("aliases", "Aliases"), ("options", "DriverOpts")];
-            wanted.as_array().into_iter().flatten().map(|network| given(one(network, &names))).collect()
+            wanted
+                .as_array()
+                .into_iter()
+                .flatten()
+                .map(|network| given(one(network, &names)))
+                .collect()
         }
         "configs" => each(&[
             ("config_id", "ConfigID"),
@@ -166,8 +194,14 @@ fn to_task_form(name: &str, wanted: &Json) -> Json {
                 ("tmpfs_size", "TmpfsOptions.SizeBytes"),
                 ("tmpfs_mode", "TmpfsOptions.Mode"),
             ]);
-            for mount in all.as_array_mut().into_iter().flatten().filter(|mount| mount["driver_config"].is_object()) {
-                mount["driver_config"] = one(&mount["driver_config"], &[("name", "Name"), ("options", "Options")]);
+            for mount in all
+                .as_array_mut()
+                .into_iter()
+                .flatten()
+                .filter(|mount| mount["driver_config"].is_object())
+            {
+                mount["driver_config"] =
+                    one(&mount["driver_config"], &[("name", "Name"), ("options", "Options")]);
             }
             all
         }
@@ -207,7 +241,10 @@ mod tests {
             ("image", json!("web:1")),
             ("limit_cpu", json!(0.5)),
             ("hosts", json!({"one": "10.0.0.1"})),
-            ("publish", json!([{"protocol": "tcp", "mode": "host", "published_port": null, "target_port": 80}])),
+            (
+                "publish",
+                json!([{"protocol": "tcp", "mode": "host", "published_port": null, "target_port": 80}]),
+            ),
             ("healthcheck", json!({"test": ["CMD", "true"], "retries": 3})),
             ("healthcheck_disabled", json!(false)),
             ("replicas", json!(2)),

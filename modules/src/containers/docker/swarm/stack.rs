@@ -53,13 +53,18 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let program = args.docker_cli.as_ref().map_or_else(|| "docker".to_string(), |path| path.display().to_string());
+    let program = args
+        .docker_cli
+        .as_ref()
+        .map_or_else(|| "docker".to_string(), |path| path.display().to_string());
     if args.docker_cli.is_none() && !host.has_program("docker") {
         return Err(host.missing_program("docker", "install Docker's command line"));
     }
     let mut engine = match &args.cli_context {
         Some(_) if args.docker_host.is_some() => {
-            return Err(ModuleError::failed("parameters are mutually exclusive: docker_host|cli_context"));
+            return Err(ModuleError::failed(
+                "parameters are mutually exclusive: docker_host|cli_context",
+            ));
         }
         Some(context) => engine_for_context(context, &program, args.engine(host)?, host)?,
         None => args.engine(host)?,
@@ -69,7 +74,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return remove(args, &program, &engine, host);
     }
     if args.compose.is_empty() {
-        return Err(ModuleError::failed("compose parameter must be a list containing at least one element"));
+        return Err(ModuleError::failed(
+            "compose parameter must be a list containing at least one element",
+        ));
     }
     let private = PrivateFolder::new()?;
     let files = files(args, private.path())?;
@@ -82,7 +89,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let mut output = Output::default();
     host.make_so(change, Value::Bool(true), |host| {
-        let done = host.perform(&deploy_command(args, &program, &place(args, &engine), args.detach, &files))?;
+        let done = host.perform(&deploy_command(
+            args,
+            &program,
+            &place(args, &engine),
+            args.detach,
+            &files,
+        ))?;
         output = done.unwrap_or_default().require("docker stack up failed")?;
         Ok(())
     })?;
@@ -90,7 +103,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(Outcome::new().with_unknown("stack_spec_diff"));
     }
     let (before, after) = (before.specs(), inspect_stack(&args.name, &engine, host)?.specs());
-    let differing = after.iter().filter(|service| !before.contains(service)).map(|(name, spec)| (name, veiled(spec, &["Env"])));
+    let differing = after
+        .iter()
+        .filter(|service| !before.contains(service))
+        .map(|(name, spec)| (name, veiled(spec, &["Env"])));
     Ok(Outcome::new()
         .with("stack_spec_diff", Value::map(differing))
         .with("stdout", output.text())
@@ -114,16 +130,29 @@ fn files(args: &Args, folder: &Path) -> Result<Vec<PathBuf>, ModuleError> {
 }
 
 /// Returns `usual` with the daemon address and TLS settings of a Docker CLI context.
-fn engine_for_context(context: &str, program: &str, usual: Engine, host: &mut Host) -> Result<Engine, ModuleError> {
+fn engine_for_context(
+    context: &str,
+    program: &str,
+    usual: Engine,
+    host: &mut Host,
+) -> Result<Engine, ModuleError> {
     let output = host.query(&Command::new([program, "context", "inspect", context]))?;
     if !output.success() {
         return Err(host.premature(Failure::new(output.errors().trim())));
     }
     let described: Json = serde_json::from_str(&output.text()).unwrap_or_default();
     let (context, docker) = (&described[0], &described[0]["Endpoints"]["docker"]);
-    let folder = at(context, "Storage.TLSPath").as_str().map(|folder| Path::new(folder).join("docker"));
-    let names: Vec<&str> = at(context, "TLSMaterial.docker").as_array().into_iter().flatten().filter_map(Json::as_str).collect();
-    let file = |name: &str| folder.as_ref().filter(|_| names.contains(&name)).map(|folder| folder.join(name));
+    let folder =
+        at(context, "Storage.TLSPath").as_str().map(|folder| Path::new(folder).join("docker"));
+    let names: Vec<&str> = at(context, "TLSMaterial.docker")
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(Json::as_str)
+        .collect();
+    let file = |name: &str| {
+        folder.as_ref().filter(|_| names.contains(&name)).map(|folder| folder.join(name))
+    };
     let unchecked = docker["SkipTLSVerify"] == true;
     Ok(Engine {
         address: docker["Host"].as_str().map_or(usual.address, str::to_string),
@@ -135,54 +164,90 @@ fn engine_for_context(context: &str, program: &str, usual: Engine, host: &mut Ho
     })
 }
 
-/// Returns the Docker CLI flags that select the daemon: `--context`, or `--host` with its TLS flags.
+/// Returns the Docker CLI flags that select the daemon: `--context`, or `--host` with its TLS
+/// flags.
 fn place(args: &Args, engine: &Engine) -> Vec<String> {
     if let Some(context) = &args.cli_context {
         return vec!["--context".into(), context.clone()];
     }
     let (certificate, key) = engine.client_certificate.clone().unzip();
-    let files = [("--tlscacert", engine.ca_path.clone()), ("--tlscert", certificate), ("--tlskey", key.flatten())];
-    let encrypted = if engine.validate_certs { Some("--tlsverify") } else { engine.tls.then_some("--tls") };
+    let files = [
+        ("--tlscacert", engine.ca_path.clone()),
+        ("--tlscert", certificate),
+        ("--tlskey", key.flatten()),
+    ];
+    let encrypted =
+        if engine.validate_certs { Some("--tlsverify") } else { engine.tls.then_some("--tls") };
     let words = ["--host", &engine.address].into_iter().chain(encrypted).map(str::to_string);
     words
-        .chain(files.into_iter().flat_map(|(word, file)| file.into_iter().flat_map(|file| [word.into(), file.display().to_string()])))
+        .chain(files.into_iter().flat_map(|(word, file)| {
+            file.into_iter().flat_map(|file| [word.into(), file.display().to_string()])
+        }))
         .collect()
 }
 
 /// Builds the `docker stack deploy` command; `place` holds the flags that select the daemon.
-fn deploy_command(args: &Args, program: &str, place: &[String], detach: bool, files: &[PathBuf]) -> Command {
+fn deploy_command(
+    args: &Args,
+    program: &str,
+    place: &[String],
+    detach: bool,
+    files: &[PathBuf],
+) -> Command {
     let mut argv = vec![program.to_string()];
     argv.extend_from_slice(place);
     argv.extend(["stack", "deploy"].map(String::from));
     argv.extend((!detach).then(|| "--detach=false".to_string()));
     argv.extend(args.prune.then(|| "--prune".to_string()));
     argv.extend(args.with_registry_auth.then(|| "--with-registry-auth".to_string()));
-    argv.extend(args.resolve_image.iter().flat_map(|resolve| ["--resolve-image".to_string(), resolve.word().to_string()]));
-    argv.extend(files.iter().flat_map(|file| ["--compose-file".to_string(), file.display().to_string()]));
+    argv.extend(
+        args.resolve_image
+            .iter()
+            .flat_map(|resolve| ["--resolve-image".to_string(), resolve.word().to_string()]),
+    );
+    argv.extend(
+        files.iter().flat_map(|file| ["--compose-file".to_string(), file.display().to_string()]),
+    );
     argv.push(args.name.clone());
     Command { timeout: Some(Duration::from_secs(600)), ..Command::new(argv) }
 }
 
-/// Dry-runs `docker stack deploy` against a stand-in for the daemon, and returns the API requests by which it would change things.
-fn rehearse(args: &Args, program: &str, files: &[PathBuf], engine: &Engine, host: &mut Host) -> Result<Vec<Wish>, ModuleError> {
+/// Dry-runs `docker stack deploy` against a stand-in for the daemon, and returns the API requests
+/// by which it would change things.
+fn rehearse(
+    args: &Args,
+    program: &str,
+    files: &[PathBuf],
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<Vec<Wish>, ModuleError> {
     let stage = host.files().stage(files)?;
     let places: Vec<PathBuf> = files.iter().map(|file| stage.place(file)).collect();
-    let (output, wishes) =
-        host.rehearse(engine, |address| deploy_command(args, program, &["--host".into(), address.into()], true, &places))?;
+    let (output, wishes) = host.rehearse(engine, |address| {
+        deploy_command(args, program, &["--host".into(), address.into()], true, &places)
+    })?;
     if !output.success() {
-        let failure = Failure::new(format!("docker stack up failed: {}", stage.unmasked(output.errors().trim())));
+        let failure = Failure::new(format!(
+            "docker stack up failed: {}",
+            stage.unmasked(output.errors().trim())
+        ));
         return Err(host.premature(failure.with("rc", output.code).with("stderr", output.errors())));
     }
-    let real = |wish: Wish| Wish { body: serde_json::from_str(&stage.unmasked(&wish.body.to_string())).unwrap_or(Json::Null), ..wish };
+    let real = |wish: Wish| Wish {
+        body: serde_json::from_str(&stage.unmasked(&wish.body.to_string())).unwrap_or(Json::Null),
+        ..wish
+    };
     Ok(wishes.into_iter().map(real).collect())
 }
 
-/// Returns the stack's services, secrets and configs, and all networks; nothing if this plan creates the swarm.
+/// Returns the stack's services, secrets and configs, and all networks; nothing if this plan
+/// creates the swarm.
 fn inspect_stack(stack: &str, engine: &Engine, host: &mut Host) -> Result<Stack, ModuleError> {
     if host.remembered("swarm", "swarm").is_some_and(|state| state.as_str() == Some("active")) {
         return Ok(Stack::default());
     }
-    let filter = escaped(&json!({"label": [format!("com.docker.stack.namespace={stack}")]}).to_string());
+    let filter =
+        escaped(&json!({"label": [format!("com.docker.stack.namespace={stack}")]}).to_string());
     let mut list = |path: String| {
         let answer = host.question_engine(engine, &Call::new("GET", path))?;
         if answer.status == 503 {
@@ -199,7 +264,12 @@ fn inspect_stack(stack: &str, engine: &Engine, host: &mut Host) -> Result<Stack,
     })
 }
 
-fn remove(args: &Args, program: &str, engine: &Engine, host: &mut Host) -> Result<Outcome, ModuleError> {
+fn remove(
+    args: &Args,
+    program: &str,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<Outcome, ModuleError> {
     let there = match host.remembered("stack", &args.name) {
         Some(known) => known.truthy(),
         None => !inspect_stack(&args.name, engine, host)?.is_empty(&args.name),
@@ -207,9 +277,18 @@ fn remove(args: &Args, program: &str, engine: &Engine, host: &mut Host) -> Resul
     if !there {
         return Ok(Outcome::new());
     }
-    let change = Change::new(Action::Delete, "stack", args.name.as_str()).field("state", "present", Value::Null);
+    let change = Change::new(Action::Delete, "stack", args.name.as_str()).field(
+        "state",
+        "present",
+        Value::Null,
+    );
     let place = place(args, engine);
-    let command = Command::new([program].into_iter().chain(place.iter().map(String::as_str)).chain(["stack", "rm", &args.name]));
+    let command = Command::new(
+        [program]
+            .into_iter()
+            .chain(place.iter().map(String::as_str))
+            .chain(["stack", "rm", &args.name]),
+    );
     host.make_so(change, Value::Bool(false), |host| {
         let mut done = host.perform(&command)?.unwrap_or_default();
         for _ in 0..args.absent_retries {
@@ -224,7 +303,11 @@ fn remove(args: &Args, program: &str, engine: &Engine, host: &mut Host) -> Resul
         done.require("'docker stack down' command failed")?;
         match args.absent_retries {
             0 => Ok(()),
-            tries => Err(Failure::new(format!("the stack {} is not gone after {tries} looks", args.name)).into()),
+            tries => Err(Failure::new(format!(
+                "the stack {} is not gone after {tries} looks",
+                args.name
+            ))
+            .into()),
         }
     })?;
     Ok(Outcome::new())
@@ -246,7 +329,9 @@ mod tests {
         let line = |json: Json| {
             let args = args(json);
             let place = place(&args, &args.engine(&bench.host).unwrap());
-            deploy_command(&args, "docker", &place, args.detach, &["/a".into(), "/b".into()]).argv.join(" ")
+            deploy_command(&args, "docker", &place, args.detach, &["/a".into(), "/b".into()])
+                .argv
+                .join(" ")
         };
         let far = "tcp://10.0.0.1:2376";
         assert_eq!(
@@ -254,8 +339,10 @@ mod tests {
             "docker --host tcp://10.0.0.1:2376 --tls stack deploy --compose-file /a --compose-file /b app"
         );
         assert_eq!(
-            line(json!({"name": "app", "docker_host": far, "tls": true, "validate_certs": true, "ca_path": "/ca", "client_cert": "/cert",
-                "client_key": "/key", "detach": false, "prune": true, "with_registry_auth": true, "resolve_image": "changed"})),
+            line(
+                json!({"name": "app", "docker_host": far, "tls": true, "validate_certs": true, "ca_path": "/ca", "client_cert": "/cert",
+                "client_key": "/key", "detach": false, "prune": true, "with_registry_auth": true, "resolve_image": "changed"})
+            ),
             "docker --host tcp://10.0.0.1:2376 --tlsverify --tlscacert /ca --tlscert /cert --tlskey /key stack deploy --detach=false --prune \
              --with-registry-auth --resolve-image changed --compose-file /a --compose-file /b app"
         );
@@ -268,7 +355,11 @@ mod tests {
     #[test]
     fn a_stack_is_awaited_to_be_gone() {
         let filter = "?filters=%7B%22label%22%3A%5B%22com.docker.stack.namespace%3Dapp%22%5D%7D";
-        let (services, secrets, configs) = (format!("/services{filter}"), format!("/secrets{filter}"), format!("/configs{filter}"));
+        let (services, secrets, configs) = (
+            format!("/services{filter}"),
+            format!("/secrets{filter}"),
+            format!("/configs{filter}"),
+        );
         let there = r#"[{"ID": "1", "Spec": {"Name": "app_web"}}]"#;
         let server = Server::start(&[
             (&services, "200 OK", there),
@@ -287,10 +378,12 @@ mod tests {
                 "absent_retries_interval": 0}),
         );
         assert_eq!(said, "the stack app is not gone after 3 looks");
-        assert!(began.elapsed() < Duration::from_secs(3), "three pauses of a second are not asked for");
+        assert!(
+            began.elapsed() < Duration::from_secs(3),
+            "three pauses of a second are not asked for"
+        );
         assert_eq!(bench.read("docker.said").unwrap(), "--context far stack rm app\n".repeat(4));
-        let both =
-            json!({"name": "app", "state": "absent", "docker_cli": "/scratch/docker", "cli_context": "far", "docker_host": server.url});
+        let both = json!({"name": "app", "state": "absent", "docker_cli": "/scratch/docker", "cli_context": "far", "docker_host": server.url});
         assert!(bench.failure(&MODULE, both).contains("mutually exclusive"));
     }
 }

@@ -74,33 +74,54 @@ impl Kubeconfig {
 
     /// Returns the context with this name, or the current context if `name` is `None`.
     pub(crate) fn context(&self, name: Option<&str>) -> Result<Context, ModuleError> {
-        let current = || self.files.iter().find_map(|(file, _)| file["current-context"].as_str().filter(|name| !name.is_empty()));
+        let current = || {
+            self.files.iter().find_map(|(file, _)| {
+                file["current-context"].as_str().filter(|name| !name.is_empty())
+            })
+        };
         let Some(name) = name.or_else(current) else {
-            return Err(Failure::new("the kubeconfig has no current-context").hint("give `context`").into());
+            return Err(Failure::new("the kubeconfig has no current-context")
+                .hint("give `context`")
+                .into());
         };
         let context = self.entry("context", name, CONTEXT_FIELDS)?;
         let cluster = context.text("cluster")?.unwrap_or_default();
         Ok(Context {
             cluster: self.entry("cluster", &cluster, CLUSTER_FIELDS)?,
-            user: context.text("user")?.map(|user| self.entry("user", &user, USER_FIELDS)).transpose()?,
+            user: context
+                .text("user")?
+                .map(|user| self.entry("user", &user, USER_FIELDS))
+                .transpose()?,
             namespace: context.text("namespace")?,
         })
     }
 
-    /// Returns the context, cluster or user (`part`) with this name from the first file that has it; later files do not add to it. Fails on
-    /// fields not in `known`.
+    /// Returns the context, cluster or user (`part`) with this name from the first file that has
+    /// it; later files do not add to it. Fails on fields not in `known`.
     fn entry(&self, part: &str, name: &str, known: &[&str]) -> Result<Entry, ModuleError> {
         let title = format!("{part} {name:?}");
         for (file, folder) in &self.files {
-            let mut found = file[format!("{part}s")].as_array().into_iter().flatten().filter(|entry| entry["name"] == name);
+            let mut found = file[format!("{part}s")]
+                .as_array()
+                .into_iter()
+                .flatten()
+                .filter(|entry| entry["name"] == name);
             let Some(entry) = found.next() else { continue };
             if found.next().is_some() {
-                return Err(ModuleError::failed(format!("the kubeconfig has more than one {title}")));
+                return Err(ModuleError::failed(format!(
+                    "the kubeconfig has more than one {title}"
+                )));
             }
             let fields = entry[part].clone();
-            let unknown = fields.as_object().into_iter().flatten().find(|(field, _)| !known.contains(&field.as_str()));
+            let unknown = fields
+                .as_object()
+                .into_iter()
+                .flatten()
+                .find(|(field, _)| !known.contains(&field.as_str()));
             if let Some((field, _)) = unknown {
-                let failure = Failure::new(format!("the kubeconfig's {title} has a field `{field}`, which engine does not know"));
+                let failure = Failure::new(format!(
+                    "the kubeconfig's {title} has a field `{field}`, which engine does not know"
+                ));
                 return Err(failure.hint(format!("these are known: {}", known.join(", "))).into());
             }
             return Ok(Entry { title, fields, folder: folder.clone() });
@@ -112,7 +133,10 @@ impl Kubeconfig {
 impl Entry {
     /// Returns the error for a field that is not of the `wanted` form.
     fn wrong(&self, field: &str, wanted: &str) -> ModuleError {
-        ModuleError::failed(format!("the kubeconfig's {}: `{field}` has to be {wanted}", self.title))
+        ModuleError::failed(format!(
+            "the kubeconfig's {}: `{field}` has to be {wanted}",
+            self.title
+        ))
     }
 
     fn text(&self, field: &str) -> Result<Option<String>, ModuleError> {
@@ -127,7 +151,9 @@ impl Entry {
         let wrong = || self.wrong(field, "a list of texts");
         match &self.fields[field] {
             Json::Null => Ok(Vec::new()),
-            Json::Array(all) => all.iter().map(|one| one.as_str().map(str::to_string).ok_or_else(wrong)).collect(),
+            Json::Array(all) => {
+                all.iter().map(|one| one.as_str().map(str::to_string).ok_or_else(wrong)).collect()
+            }
             _ => Err(wrong()),
         }
     }
@@ -138,7 +164,9 @@ impl Entry {
             Json::Bool(flag) => Ok(*flag),
             // kubectl reads YAML 1.1, in which these strings are booleans.
             Json::String(word) if ["yes", "on"].contains(&word.to_lowercase().as_str()) => Ok(true),
-            Json::String(word) if ["no", "off"].contains(&word.to_lowercase().as_str()) => Ok(false),
+            Json::String(word) if ["no", "off"].contains(&word.to_lowercase().as_str()) => {
+                Ok(false)
+            }
             _ => Err(self.wrong(field, "true or false")),
         }
     }
@@ -149,7 +177,9 @@ impl Entry {
 
     /// Returns a field decoded from Base64, or `None` if it is unset.
     fn data(&self, field: &str) -> Result<Option<Vec<u8>>, ModuleError> {
-        let decoded = self.text(field)?.map(|text| STANDARD.decode(text.split_whitespace().collect::<String>()));
+        let decoded = self
+            .text(field)?
+            .map(|text| STANDARD.decode(text.split_whitespace().collect::<String>()));
         decoded.transpose().map_err(|_| self.wrong(field, "in Base64: it is not Base64"))
     }
 }
@@ -158,23 +188,36 @@ impl Context {
     /// Returns the context's cluster, without credentials.
     pub(crate) fn cluster(&self) -> Result<Cluster, ModuleError> {
         let Some(server) = self.cluster.text("server")? else {
-            return Err(ModuleError::failed(format!("the kubeconfig's {} has no `server`", self.cluster.title)));
+            return Err(ModuleError::failed(format!(
+                "the kubeconfig's {} has no `server`",
+                self.cluster.title
+            )));
         };
         let base = Request {
             validate_certs: !self.cluster.flag("insecure-skip-tls-verify")?,
-            pem: Pem { authorities: self.cluster.data("certificate-authority-data")?, client: None },
+            pem: Pem {
+                authorities: self.cluster.data("certificate-authority-data")?,
+                client: None,
+            },
             ca_path: self.cluster.path("certificate-authority")?,
             server_name: self.cluster.text("tls-server-name")?,
             proxy: self.cluster.text("proxy-url")?,
             ..plain(&server)
         };
-        Ok(Cluster { base, namespace: self.namespace.clone().unwrap_or_else(|| "default".into()), acting: Acting::default() })
+        Ok(Cluster {
+            base,
+            namespace: self.namespace.clone().unwrap_or_else(|| "default".into()),
+            acting: Acting::default(),
+        })
     }
 
-    /// Adds the credentials of the context's user to the base request. Fails for `exec` and `auth-provider`, which are not run.
+    /// Adds the credentials of the context's user to the base request. Fails for `exec` and
+    /// `auth-provider`, which are not run.
     pub(crate) fn log_in(&self, base: &mut Request, host: &mut Host) -> Result<(), ModuleError> {
         let Some(user) = &self.user else { return Ok(()) };
-        if let Some(way) = ["exec", "auth-provider"].iter().find(|way| !user.fields[**way].is_null()) {
+        if let Some(way) =
+            ["exec", "auth-provider"].iter().find(|way| !user.fields[**way].is_null())
+        {
             return Err(Failure::new(format!("the kubeconfig's user logs in by a program (`{way}`), which engine does not run"))
                 .hint("give `api_key` with a token, e.g. of `kubectl create token`, or a user with a client certificate")
                 .into());
@@ -200,14 +243,25 @@ impl Context {
     pub(crate) fn acting(&self) -> Result<Acting, ModuleError> {
         let Some(user) = &self.user else { return Ok(Acting::default()) };
         let mut extra = Vec::new();
-        for name in user.fields["as-user-extra"].as_object().into_iter().flatten().map(|(name, _)| name) {
-            let values = Entry { title: user.title.clone(), fields: user.fields["as-user-extra"].clone(), folder: PathBuf::new() };
+        for name in
+            user.fields["as-user-extra"].as_object().into_iter().flatten().map(|(name, _)| name)
+        {
+            let values = Entry {
+                title: user.title.clone(),
+                fields: user.fields["as-user-extra"].clone(),
+                folder: PathBuf::new(),
+            };
             extra.extend(values.texts(name)?.into_iter().map(|value| (name.clone(), value)));
         }
         if !user.fields["as-user-extra"].is_null() && !user.fields["as-user-extra"].is_object() {
             return Err(user.wrong("as-user-extra", "a dictionary of lists"));
         }
-        Ok(Acting { user: user.text("as")?, uid: user.text("as-uid")?, groups: user.texts("as-groups")?, extra })
+        Ok(Acting {
+            user: user.text("as")?,
+            uid: user.text("as-uid")?,
+            groups: user.texts("as-groups")?,
+            extra,
+        })
     }
 }
 
@@ -215,12 +269,18 @@ impl Context {
 fn token(user: &Entry, host: &mut Host) -> Result<Option<String>, ModuleError> {
     let beside = user.text("token")?;
     let Some(path) = user.path("tokenFile")? else { return Ok(beside) };
-    let read = host.files().read(&path)?.map(|bytes| String::from_utf8_lossy(&bytes).trim().to_string()).filter(|token| !token.is_empty());
+    let read = host
+        .files()
+        .read(&path)?
+        .map(|bytes| String::from_utf8_lossy(&bytes).trim().to_string())
+        .filter(|token| !token.is_empty());
     match read.or(beside) {
         Some(token) => Ok(Some(token)),
-        None => {
-            Err(host.premature(Failure::new(format!("the kubeconfig's {} has no token: there is none in {}", user.title, path.display()))))
-        }
+        None => Err(host.premature(Failure::new(format!(
+            "the kubeconfig's {} has no token: there is none in {}",
+            user.title,
+            path.display()
+        )))),
     }
 }
 
@@ -230,17 +290,29 @@ fn certificate(user: &Entry, base: &mut Request, host: &mut Host) -> Result<(), 
     let (certificate_path, key_path) = (user.path("client-certificate")?, user.path("client-key")?);
     if certificate.is_none() && certificate_path.is_none() {
         let has_key = key.is_some() || key_path.is_some();
-        return if has_key { Err(user.wrong("client-key", "accompanied by a `client-certificate`")) } else { Ok(()) };
+        return if has_key {
+            Err(user.wrong("client-key", "accompanied by a `client-certificate`"))
+        } else {
+            Ok(())
+        };
     }
     let mut content = |path: PathBuf| match host.files().read(&path)? {
         Some(bytes) => Ok(bytes.to_vec()),
-        None => Err(host.premature(Failure::new(format!("the kubeconfig's {}: there is no {}", user.title, path.display())))),
+        None => Err(host.premature(Failure::new(format!(
+            "the kubeconfig's {}: there is no {}",
+            user.title,
+            path.display()
+        )))),
     };
     match (certificate, key, certificate_path, key_path) {
         (None, None, Some(certificate), key) => base.client_certificate = Some((certificate, key)),
         (certificate, key, certificate_path, key_path) => {
-            let certificate = certificate.map_or_else(|| certificate_path.map(&mut content).transpose(), |data| Ok(Some(data)))?;
-            let key = key.map_or_else(|| key_path.map(&mut content).transpose(), |data| Ok(Some(data)))?;
+            let certificate = certificate.map_or_else(
+                || certificate_path.map(&mut content).transpose(),
+                |data| Ok(Some(data)),
+            )?;
+            let key =
+                key.map_or_else(|| key_path.map(&mut content).transpose(), |data| Ok(Some(data)))?;
             // Without a separate key, the certificate file must contain it.
             let key = key.or_else(|| certificate.clone());
             base.pem.client = certificate.zip(key);
@@ -252,7 +324,9 @@ fn certificate(user: &Entry, base: &mut Request, host: &mut Host) -> Result<(), 
 /// Builds a kubeconfig with only this cluster and its credentials, for programs that read one.
 pub(crate) fn alone(cluster: &Cluster) -> Json {
     let Cluster { base, namespace, acting } = cluster;
-    let path = |path: &PathBuf| std::path::absolute(path).unwrap_or_else(|_| path.clone()).display().to_string();
+    let path = |path: &PathBuf| {
+        std::path::absolute(path).unwrap_or_else(|_| path.clone()).display().to_string()
+    };
     let mut place = json!({"server": base.url});
     let mut user = json!({});
     let put = |whole: &mut Json, name: &str, value: Option<String>| {
@@ -262,21 +336,39 @@ pub(crate) fn alone(cluster: &Cluster) -> Json {
     };
     if base.validate_certs {
         put(&mut place, "certificate-authority", base.ca_path.as_ref().map(path));
-        put(&mut place, "certificate-authority-data", base.pem.authorities.as_ref().map(|pem| STANDARD.encode(pem)));
+        put(
+            &mut place,
+            "certificate-authority-data",
+            base.pem.authorities.as_ref().map(|pem| STANDARD.encode(pem)),
+        );
     } else {
         place["insecure-skip-tls-verify"] = true.into();
     }
     put(&mut place, "tls-server-name", base.server_name.clone());
     put(&mut place, "proxy-url", base.proxy.clone());
-    let token = base.headers.iter().find_map(|(name, value)| value.strip_prefix("Bearer ").filter(|_| name == "Authorization"));
+    let token = base.headers.iter().find_map(|(name, value)| {
+        value.strip_prefix("Bearer ").filter(|_| name == "Authorization")
+    });
     put(&mut user, "token", token.map(str::to_string));
     put(&mut user, "username", base.login.as_ref().map(|(name, _)| name.clone()));
     put(&mut user, "password", base.login.as_ref().map(|(_, password)| password.clone()));
     let certificate = base.client_certificate.as_ref();
     put(&mut user, "client-certificate", certificate.map(|(certificate, _)| path(certificate)));
-    put(&mut user, "client-key", certificate.map(|(certificate, key)| path(key.as_ref().unwrap_or(certificate))));
-    put(&mut user, "client-certificate-data", base.pem.client.as_ref().map(|(certificate, _)| STANDARD.encode(certificate)));
-    put(&mut user, "client-key-data", base.pem.client.as_ref().map(|(_, key)| STANDARD.encode(key)));
+    put(
+        &mut user,
+        "client-key",
+        certificate.map(|(certificate, key)| path(key.as_ref().unwrap_or(certificate))),
+    );
+    put(
+        &mut user,
+        "client-certificate-data",
+        base.pem.client.as_ref().map(|(certificate, _)| STANDARD.encode(certificate)),
+    );
+    put(
+        &mut user,
+        "client-key-data",
+        base.pem.client.as_ref().map(|(_, key)| STANDARD.encode(key)),
+    );
     put(&mut user, "as", acting.user.clone());
     put(&mut user, "as-uid", acting.uid.clone());
     if !acting.groups.is_empty() {

@@ -13,7 +13,10 @@ pub(super) fn leaves_with_its_namespace(object: &Object, api: &Api, host: &mut H
         return object.kind.namespaced;
     }
     // Ignore errors: permission to delete objects does not imply permission to read namespaces.
-    api.object(&Object::namespace(&object.namespace), host).ok().flatten().is_some_and(|namespace| is_leaving(&namespace))
+    api.object(&Object::namespace(&object.namespace), host)
+        .ok()
+        .flatten()
+        .is_some_and(|namespace| is_leaving(&namespace))
 }
 
 /// Handles `delete_all`: deletes all matching objects of a kind.
@@ -31,7 +34,11 @@ pub(super) fn remove_all(args: &Args, host: &mut Host) -> Result<Outcome, Module
         namespace: text(&object["metadata"]["namespace"]).unwrap_or_else(|| namespace.clone()),
         name: text(&object["metadata"]["name"]).unwrap_or_default(),
     };
-    let all: Vec<(Object, &Json)> = there.iter().filter(|object| !is_leaving(object)).map(|there| (named(there), there)).collect();
+    let all: Vec<(Object, &Json)> = there
+        .iter()
+        .filter(|object| !is_leaving(object))
+        .map(|there| (named(there), there))
+        .collect();
     for (object, there) in &all {
         if planned::recall(object, &api, host).is_none_or(|known| !known.now.is_null()) {
             remove(args, object, there, &api, host)?;
@@ -44,15 +51,25 @@ pub(super) fn remove_all(args: &Args, host: &mut Host) -> Result<Outcome, Module
 }
 
 /// Deletes an object with the task's `delete_options`, and records that for later tasks of a plan.
-pub(super) fn remove(args: &Args, object: &Object, there: &Json, api: &Api, host: &mut Host) -> Result<(), ModuleError> {
-    let mut options = args.delete_options.clone().map_or_else(|| json!({}), |given| Value::from(given).revealed().to_json());
+pub(super) fn remove(
+    args: &Args,
+    object: &Object,
+    there: &Json,
+    api: &Api,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let mut options = args
+        .delete_options
+        .clone()
+        .map_or_else(|| json!({}), |given| Value::from(given).revealed().to_json());
     options["apiVersion"] = json!("v1");
     options["kind"] = json!("DeleteOptions");
     if options["propagationPolicy"].is_null() {
         options["propagationPolicy"] = json!("Background");
     }
     let kind = object.kind.kind.as_str();
-    let change = Change::new(Action::Delete, kind, object.title()).field("state", "present", Value::Null);
+    let change =
+        Change::new(Action::Delete, kind, object.title()).field("state", "present", Value::Null);
     host.make_so(change, Value::Null, |host| api.remove(object, &options, host))?;
     if object.kind.defines_kinds() {
         api.give_up(there);
@@ -62,11 +79,18 @@ pub(super) fn remove(args: &Args, object: &Object, there: &Json, api: &Api, host
 }
 
 /// Waits until the object is gone, if `wait` is set. Fails on timeout.
-pub(super) fn wait_gone(args: &Args, object: &Object, api: &Api, host: &mut Host) -> Result<(), ModuleError> {
+pub(super) fn wait_gone(
+    args: &Args,
+    object: &Object,
+    api: &Api,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     if !args.wait {
         return Ok(());
     }
-    let gone = wait(args, host, "whether it is gone", |host| Ok(api.object(object, host)?.is_none().then_some(())))?;
+    let gone = wait(args, host, "whether it is gone", |host| {
+        Ok(api.object(object, host)?.is_none().then_some(()))
+    })?;
     if gone {
         return Ok(());
     }
@@ -75,23 +99,43 @@ pub(super) fn wait_gone(args: &Args, object: &Object, api: &Api, host: &mut Host
 
 /// Returns the error for a deletion that timed out.
 pub(super) fn still_there(args: &Args, object: &Object) -> ModuleError {
-    let why = format!("{} {}: Resource deletion timed out after {} seconds", object.kind.kind, object.title(), args.wait_timeout);
+    let why = format!(
+        "{} {}: Resource deletion timed out after {} seconds",
+        object.kind.kind,
+        object.title(),
+        args.wait_timeout
+    );
     Failure::new(why).hint("a finalizer may hold it: look at metadata.finalizers").into()
 }
 
 /// Deletes previously applied objects that the task no longer declares.
-pub(super) fn prune(args: &Args, declared: &[Object], api: &mut Api, host: &mut Host) -> Result<(), ModuleError> {
+pub(super) fn prune(
+    args: &Args,
+    declared: &[Object],
+    api: &mut Api,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     let mut kinds: Vec<_> = declared.iter().map(|object| object.kind.clone()).collect();
     for given in &args.prune_kinds {
         let (version, kind) = given.rsplit_once('/').unwrap_or(("v1", given));
         kinds.extend(api.kind(version, kind, host)?);
     }
-    let named = args.server_side_apply.as_ref().and_then(|given| given.get("field_manager")).map(ToString::to_string);
-    let is_ours = |manager: &str| named.as_ref().map_or_else(|| is_task(manager), |named| named == manager);
+    let named = args
+        .server_side_apply
+        .as_ref()
+        .and_then(|given| given.get("field_manager"))
+        .map(ToString::to_string);
+    let is_ours =
+        |manager: &str| named.as_ref().map_or_else(|| is_task(manager), |named| named == manager);
     let mut seen = Vec::new();
     for kind in kinds.into_iter().filter(|kind| !kind.is_planned) {
-        let spaces = declared.iter().map(|o| o.namespace.clone()).chain(args.namespace.clone()).filter(|n| !n.is_empty());
-        let mut spaces: Vec<String> = if kind.namespaced { spaces.collect() } else { vec![String::new()] };
+        let spaces = declared
+            .iter()
+            .map(|o| o.namespace.clone())
+            .chain(args.namespace.clone())
+            .filter(|n| !n.is_empty());
+        let mut spaces: Vec<String> =
+            if kind.namespaced { spaces.collect() } else { vec![String::new()] };
         spaces.sort();
         spaces.dedup();
         for namespace in spaces {
@@ -103,7 +147,9 @@ pub(super) fn prune(args: &Args, declared: &[Object], api: &mut Api, host: &mut 
                 let name = there["metadata"]["name"].as_str().unwrap_or_default().to_string();
                 let object = Object { kind: kind.clone(), namespace: namespace.clone(), name };
                 let mut ours = there["metadata"]["managedFields"].as_array().into_iter().flatten();
-                let ours = ours.any(|entry| entry["manager"].as_str().is_some_and(is_ours) && entry["operation"] == "Apply");
+                let ours = ours.any(|entry| {
+                    entry["manager"].as_str().is_some_and(is_ours) && entry["operation"] == "Apply"
+                });
                 if ours && !is_leaving(&there) && !declared.contains(&object) {
                     remove(args, &object, &there, api, host)?;
                     wait_gone(args, &object, api, host)?;

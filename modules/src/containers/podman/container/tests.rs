@@ -25,13 +25,28 @@ fn containers_are_made_started_changed_and_removed() {
     let mut bench = Bench::new();
     bench.program("podman", PODMAN);
     let args = |port: &str, value: u8, state: &str| json!({"name": "web", "image": "nginx", "ports": [port], "env": {"A": value}, "state": state, "executable": "/scratch/podman"});
-    let fields = |changes: &[Change]| changes[0].fields.iter().map(|field| field.name.clone()).collect::<Vec<_>>().join(" ");
+    let fields = |changes: &[Change]| {
+        changes[0].fields.iter().map(|field| field.name.clone()).collect::<Vec<_>>().join(" ")
+    };
     assert_eq!(fields(&bench.law(&MODULE, args("80:80", 1, "started")).1), "image state");
-    assert!(bench.read("made").is_some_and(|made| made.contains("--env=A\"")), "values are no words of the command");
+    assert!(
+        bench.read("made").is_some_and(|made| made.contains("--env=A\"")),
+        "values are no words of the command"
+    );
     assert_eq!(fields(&bench.law(&MODULE, args("81:80", 1, "started")).1), "publish");
     assert_eq!(fields(&bench.law(&MODULE, args("81:80", 2, "started")).1), "env");
     assert_eq!(fields(&bench.law(&MODULE, args("81:80", 2, "stopped")).1), "state");
-    assert_eq!(fields(&bench.law(&MODULE, json!({"name": "web", "state": "absent", "executable": "/scratch/podman"})).1), "image");
+    assert_eq!(
+        fields(
+            &bench
+                .law(
+                    &MODULE,
+                    json!({"name": "web", "state": "absent", "executable": "/scratch/podman"})
+                )
+                .1
+        ),
+        "image"
+    );
     assert_eq!(bench.read("made"), None);
 }
 
@@ -45,7 +60,8 @@ fn newer_options_are_written_as_podman_has_them() {
         "detach": false, "debug": true,
     });
     let args = Args::parse("podman_container", Value::from_json(&given).as_map().unwrap()).unwrap();
-    let mut said: Vec<String> = create(&args, "/srv/root", &[]).argv.iter().skip(4).map(ToString::to_string).collect();
+    let mut said: Vec<String> =
+        create(&args, "/srv/root", &[]).argv.iter().skip(4).map(ToString::to_string).collect();
     assert_eq!(said.pop().as_deref(), Some("/srv/root"));
     let expected = "--chrootdirs=/a --conmon-pidfile=/run/c --decryption-key=/key --gpus=all --group-entry=g:x:5: --health-startup-cmd=test -e /up \
             --health-startup-interval=2s --health-startup-retries=3 --health-startup-success=1 --health-startup-timeout=4s --init-path=/init --ip6=fd00::5 \
@@ -58,10 +74,14 @@ fn newer_options_are_written_as_podman_has_them() {
 fn a_container_has_time_to_end() {
     let mut bench = Bench::new();
     bench.program("podman", PODMAN);
-    let mut said = |args: serde_json::Value| crate::tests::bench::returned(&bench.apply(&MODULE, args).0, "podman_actions");
+    let mut said = |args: serde_json::Value| {
+        crate::tests::bench::returned(&bench.apply(&MODULE, args).0, "podman_actions")
+    };
     said(json!({"name": "web", "image": "nginx"}));
-    let restarted = said(json!({"name": "web", "image": "nginx", "force_restart": true, "restart_time": "5"}));
+    let restarted =
+        said(json!({"name": "web", "image": "nginx", "force_restart": true, "restart_time": "5"}));
     assert_eq!(restarted, "['podman container restart --time=5 web']");
-    let stopped = said(json!({"name": "web", "image": "nginx", "state": "stopped", "stop_time": "7"}));
+    let stopped =
+        said(json!({"name": "web", "image": "nginx", "state": "stopped", "stop_time": "7"}));
     assert_eq!(stopped, "['podman container stop --time=7 web']");
 }

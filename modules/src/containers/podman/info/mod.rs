@@ -8,9 +8,15 @@ use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::Value;
 use serde_json::Value as Json;
 
-/// Inspects the named containers or images (`kind`), or all of them, and returns them as the return value `returns`. Missing ones are left
-/// out.
-fn inspected(program: &str, kind: &str, names: Option<&[String]>, returns: &str, host: &mut Host) -> Result<Outcome, ModuleError> {
+/// Inspects the named containers or images (`kind`), or all of them, and returns them as the return
+/// value `returns`. Missing ones are left out.
+fn inspected(
+    program: &str,
+    kind: &str,
+    names: Option<&[String]>,
+    returns: &str,
+    host: &mut Host,
+) -> Result<Outcome, ModuleError> {
     if !program.contains('/') && !host.has_program(program) {
         return Err(host.missing_program(program, "install the package `podman`"));
     }
@@ -18,7 +24,8 @@ fn inspected(program: &str, kind: &str, names: Option<&[String]>, returns: &str,
         Some(names) => names.to_vec(),
         None => {
             let list = Command::new([program, kind, "ls", "--all", "--quiet"]);
-            let text = host.query(&list)?.require(&format!("Podman cannot list each {kind}"))?.text();
+            let text =
+                host.query(&list)?.require(&format!("Podman cannot list each {kind}"))?.text();
             let mut ids: Vec<String> = text.lines().map(str::to_string).collect();
             // An image is listed once for each of its names.
             ids.sort();
@@ -35,8 +42,8 @@ fn inspected(program: &str, kind: &str, names: Option<&[String]>, returns: &str,
             continue;
         }
         let output = output.require(&format!("Podman cannot look at the {kind} {name}"))?;
-        let json: Json =
-            serde_json::from_slice(&output.stdout).map_err(|e| ModuleError::failed(format!("Podman's answer is no JSON: {e}")))?;
+        let json: Json = serde_json::from_slice(&output.stdout)
+            .map_err(|e| ModuleError::failed(format!("Podman's answer is no JSON: {e}")))?;
         found.extend(json.as_array().into_iter().flatten().map(Value::from_json));
     }
     Ok(Outcome::new().with(returns, found))

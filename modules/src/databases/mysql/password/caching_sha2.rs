@@ -60,10 +60,15 @@ fn crypt(password: &[u8], salt: &[u8], rounds: u32) -> String {
     out
 }
 
-/// Returns the `caching_sha2_password` authentication string for a password, with a fixed salt; empty for an empty password.
+/// Returns the `caching_sha2_password` authentication string for a password, with a fixed salt;
+/// empty for an empty password.
 pub(crate) fn kept(password: &str) -> String {
     let salt = "0123456789abcdefghij";
-    if password.is_empty() { String::new() } else { format!("{PREFIX}005${salt}{}", crypt(password.as_bytes(), salt.as_bytes(), 5000)) }
+    if password.is_empty() {
+        String::new()
+    } else {
+        format!("{PREFIX}005${salt}{}", crypt(password.as_bytes(), salt.as_bytes(), 5000))
+    }
 }
 
 /// Returns true if the stored authentication string `kept` is a hash of this password.
@@ -74,7 +79,11 @@ pub(super) fn is_of(password: &str, kept: &str) -> bool {
     let read = || {
         let (rounds, rest) = kept.strip_prefix(PREFIX)?.split_once('$')?;
         let (salt, hash) = rest.as_bytes().split_at_checked(SALT_BYTES)?;
-        Some(crypt(password.as_bytes(), salt, u32::from_str_radix(rounds, 16).ok()? * 1000).as_bytes() == hash)
+        Some(
+            crypt(password.as_bytes(), salt, u32::from_str_radix(rounds, 16).ok()? * 1000)
+                .as_bytes()
+                == hash,
+        )
     };
     read().unwrap_or(false)
 }
@@ -86,10 +95,21 @@ mod tests {
     #[test]
     fn hashes_of_others() {
         // Matches `openssl passwd -5`.
-        assert_eq!(crypt(b"Hello world!", b"saltstring", 5000), "5B8vYYiY.CVt1RlTTf8KbXBH3hsxY/GNooZaBBGWEc5");
+        assert_eq!(
+            crypt(b"Hello world!", b"saltstring", 5000),
+            "5B8vYYiY.CVt1RlTTf8KbXBH3hsxY/GNooZaBBGWEc5"
+        );
         // hashcat's example for mode 7401, which has a binary salt.
-        let salt = [0xF9, 0xCC, 0x98, 0xCE, 0x08, 0x89, 0x29, 0x24, 0xF5, 0x0A, 0x21, 0x3B, 0x6B, 0xC5, 0x71, 0xA2, 0xC1, 0x17, 0x78, 0xC5];
+        let salt = [
+            0xF9, 0xCC, 0x98, 0xCE, 0x08, 0x89, 0x29, 0x24, 0xF5, 0x0A, 0x21, 0x3B, 0x6B, 0xC5,
+            0x71, 0xA2, 0xC1, 0x17, 0x78, 0xC5,
+        ];
         assert_eq!(crypt(b"hashcat", &salt, 5000), "bTy95Y99eAME1dwEkHOA1ndHGBWz.1bxSSRkuTXFGV/");
-        assert!(is_of("secret", &kept("secret")) && !is_of("Secret", &kept("secret")) && is_of("", "") && !is_of("x", ""));
+        assert!(
+            is_of("secret", &kept("secret"))
+                && !is_of("Secret", &kept("secret"))
+                && is_of("", "")
+                && !is_of("x", "")
+        );
     }
 }

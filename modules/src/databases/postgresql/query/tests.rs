@@ -14,8 +14,14 @@ fn answers() {
     assert_eq!(all[0].shown().to_string(), "[{'a': 1, 'b': 'x,\"y\"\\nz'}, {'a': 2, 'b': None}]");
     assert_eq!((all[0].count, all[0].status.as_str(), all[0].changes()), (2, "SELECT 2", false));
     assert_eq!((all[1].count, all[1].status.as_str(), all[1].changes()), (3, "INSERT 0 3", true));
-    assert_eq!((all[1].shown().to_string(), Answer::read("", "a\n", true).shown().to_string()), ("{}".into(), "[]".into()));
-    assert_eq!(Answer::read("", "privilege\nINSERT\n", true).shown().to_string(), "[{'privilege': 'INSERT'}]");
+    assert_eq!(
+        (all[1].shown().to_string(), Answer::read("", "a\n", true).shown().to_string()),
+        ("{}".into(), "[]".into())
+    );
+    assert_eq!(
+        Answer::read("", "privilege\nINSERT\n", true).shown().to_string(),
+        "[{'privilege': 'INSERT'}]"
+    );
     for (text, kind, shown) in [
         ("{work_mem=16MB,\"a, \\\"b\\\"\",NULL}", "text[]", "['work_mem=16MB', 'a, \"b\"', None]"),
         ("{{1,2},{3,4}}", "integer[]", "[[1, 2], [3, 4]]"),
@@ -30,26 +36,46 @@ fn answers() {
     ] {
         assert_eq!(typed(text, kind).to_string(), shown, "{text}");
     }
-    assert!(!Answer::read("", "UPDATE 0\n", false).changes() && Answer::read("", "CREATE TABLE\n", false).changes());
+    assert!(
+        !Answer::read("", "UPDATE 0\n", false).changes()
+            && Answer::read("", "CREATE TABLE\n", false).changes()
+    );
 }
 
 #[test]
 fn commands_of_the_client_are_refused() {
-    for query in [r"SELECT 1 \! rm", "SELECT 1\n\\gexec", r"SELECT 'a\' \g", r#"SELECT "a" \q"#, "SELECT $$a$$ \\q"] {
+    for query in [
+        r"SELECT 1 \! rm",
+        "SELECT 1\n\\gexec",
+        r"SELECT 'a\' \g",
+        r#"SELECT "a" \q"#,
+        "SELECT $$a$$ \\q",
+    ] {
         assert!(refuse_commands(query).is_err(), "{query}");
     }
-    for query in
-        [r"SELECT 'a\b'", r"SELECT E'it\'s \\'", r"SELECT $x$ \q $x$", "-- a \\ b\nSELECT 1", "/* \\ */ SELECT $1", r#"SELECT "a\b""#]
-    {
+    for query in [
+        r"SELECT 'a\b'",
+        r"SELECT E'it\'s \\'",
+        r"SELECT $x$ \q $x$",
+        "-- a \\ b\nSELECT 1",
+        "/* \\ */ SELECT $1",
+        r#"SELECT "a\b""#,
+    ] {
         assert!(refuse_commands(query).is_ok(), "{query}");
     }
 }
 
 #[test]
 fn statements() {
-    let args = |json: serde_json::Value| Args::parse("postgresql_query", Value::from_json(&json).as_map().unwrap()).unwrap();
-    let given = args(json!({"query": "x = %s and y = any(%s)", "positional_args": ["it's", [1, 2]]}));
-    assert_eq!(filled(&given.query.to_string(), &given).unwrap(), "x = 'it''s' and y = any('{1, 2}')");
+    let args = |json: serde_json::Value| {
+        Args::parse("postgresql_query", Value::from_json(&json).as_map().unwrap()).unwrap()
+    };
+    let given =
+        args(json!({"query": "x = %s and y = any(%s)", "positional_args": ["it's", [1, 2]]}));
+    assert_eq!(
+        filled(&given.query.to_string(), &given).unwrap(),
+        "x = 'it''s' and y = any('{1, 2}')"
+    );
     for (query, asks) in [
         ("select 1", true),
         ("SELECT * FROM pg_database;", true),
@@ -66,5 +92,8 @@ fn statements() {
         String::from_utf8_lossy(&stdin.unwrap_or_default()).into_owned()
     };
     assert!(typed("SELECT 1").contains("READ ONLY") && typed("SELECT 1").contains("\\gdesc"));
-    assert!(!typed("show pool_nodes").contains("\\gdesc"), "Pgpool fails where its own statements are to be described");
+    assert!(
+        !typed("show pool_nodes").contains("\\gdesc"),
+        "Pgpool fails where its own statements are to be described"
+    );
 }

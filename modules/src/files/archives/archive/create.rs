@@ -67,11 +67,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let sources = Sources::of(args, host)?;
     let dest = match &args.dest {
         Some(dest) => host.resolve(dest)?,
-        None if sources.single || sources.expanded.len() == 1 && !args.force_archive && !sources.has_folder(host)? => {
-            let first = sources.expanded.first().map(|path| path.display().to_string()).unwrap_or_default();
+        None if sources.single
+            || sources.expanded.len() == 1
+                && !args.force_archive
+                && !sources.has_folder(host)? =>
+        {
+            let first =
+                sources.expanded.first().map(|path| path.display().to_string()).unwrap_or_default();
             PathBuf::from(format!("{first}.{}", args.format.word()))
         }
-        None => return Err(ModuleError::failed("Error, must specify \"dest\" when archiving multiple files or trees")),
+        None => {
+            return Err(ModuleError::failed(
+                "Error, must specify \"dest\" when archiving multiple files or trees",
+            ));
+        }
     };
     let Packed { members, left } = sources.members(args, &dest, host)?;
     let there = host.files().stat_followed(&dest)?.is_some();
@@ -80,7 +89,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     // If an earlier run archived and removed the files, the leftover directories must not replace
     // the archive.
-    let done = args.remove && there && members.iter().all(|(_, member)| member.kind == Kind::Directory);
+    let done =
+        args.remove && there && members.iter().all(|(_, member)| member.kind == Kind::Directory);
     if !sources.targets.is_empty() && !done {
         let content = packed(args, &sources, &members, &dest, host)?;
         host.edit(&dest, Content::of(content), args.desired(), false, None)?;
@@ -90,11 +100,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     } else if there {
         host.files().converge(&dest, &args.desired())?;
     }
-    let list = |paths: &[PathBuf]| Value::list(paths.iter().map(|path| Value::from(shown_path(path))));
+    let list =
+        |paths: &[PathBuf]| Value::list(paths.iter().map(|path| Value::from(shown_path(path))));
     let state = match (sources.targets.is_empty(), there) {
         (true, false) => "absent",
         // The sources are gone, so detect the state from the file itself.
-        (true, true) => match unpack(host.files().bulk(&dest)?.unwrap_or_default(), &dest.display().to_string(), host) {
+        (true, true) => match unpack(
+            host.files().bulk(&dest)?.unwrap_or_default(),
+            &dest.display().to_string(),
+            host,
+        ) {
             Ok(Unpacked::Archive(_)) => "archive",
             _ => "compress",
         },
@@ -103,7 +118,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         (false, _) => "archive",
     };
     // Like Ansible, do not list the directories of a zip archive.
-    let told = members.iter().filter(|(_, member)| args.format != Format::Zip || member.kind != Kind::Directory);
+    let told = members
+        .iter()
+        .filter(|(_, member)| args.format != Format::Zip || member.kind != Kind::Directory);
     let archived: Vec<PathBuf> = told.map(|(path, _)| path.clone()).collect();
     let outcome = Outcome::new()
         .with("archived", list(&archived))
@@ -117,17 +134,21 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 impl Sources {
-    /// Expands the task's path patterns and sorts the results into existing, missing and excluded paths. Fails if no path results, unless
-    /// the archive exists already.
+    /// Expands the task's path patterns and sorts the results into existing, missing and excluded
+    /// paths. Fails if no path results, unless the archive exists already.
     fn of(args: &Args, host: &mut Host) -> Result<Sources, ModuleError> {
-        let mut sources = Sources { excluded: expanded(&args.exclude_path, host)?, ..Sources::default() };
+        let mut sources =
+            Sources { excluded: expanded(&args.exclude_path, host)?, ..Sources::default() };
         sources.expanded = expanded(&args.path, host)?;
         if let Some(dest) = &args.dest {
             // Do not let a pattern match the archive from an earlier run.
             let at = host.files().followed(dest)?;
             for path in std::mem::take(&mut sources.expanded) {
                 let is_named = args.path.contains(&path);
-                if is_named || path.file_name() != at.file_name() || host.files().followed(&path)? != at {
+                if is_named
+                    || path.file_name() != at.file_name()
+                    || host.files().followed(&path)? != at
+                {
                     sources.expanded.push(path);
                 }
             }
@@ -136,8 +157,10 @@ impl Sources {
             }
         }
         if sources.expanded.is_empty() {
-            let words: Vec<String> = args.path.iter().map(|path| path.display().to_string()).collect();
-            let failure = Failure::new(format!("Error, no source paths were found: {}", words.join(", ")));
+            let words: Vec<String> =
+                args.path.iter().map(|path| path.display().to_string()).collect();
+            let failure =
+                Failure::new(format!("Error, no source paths were found: {}", words.join(", ")));
             return Err(failure.with("expanded_paths", Value::list([])).into());
         }
         for path in sources.expanded.clone() {
@@ -150,15 +173,22 @@ impl Sources {
             }
         }
         sources.root = root(&sources.expanded);
-        let several = args.path.len() > 1 || sources.expanded.len() > 1 || args.path.iter().any(|path| is_pattern(path));
-        let archives = matches!(args.format, Format::Tar | Format::Zip) || args.force_archive || several;
+        let several = args.path.len() > 1
+            || sources.expanded.len() > 1
+            || args.path.iter().any(|path| is_pattern(path));
+        let archives =
+            matches!(args.format, Format::Tar | Format::Zip) || args.force_archive || several;
         sources.single = !archives && !sources.has_folder(host)?;
         Ok(sources)
     }
 
     fn has_folder(&self, host: &mut Host) -> Result<bool, ModuleError> {
         for target in &self.targets {
-            if host.files().stat_followed(target)?.is_some_and(|stat| stat.kind == FileKind::Directory) {
+            if host
+                .files()
+                .stat_followed(target)?
+                .is_some_and(|stat| stat.kind == FileKind::Directory)
+            {
                 return Ok(true);
             }
         }
@@ -178,11 +208,22 @@ impl Sources {
             for path in inside {
                 let bytes = path.as_os_str().as_bytes();
                 let name = bytes.strip_prefix(self.root.as_slice()).unwrap_or(bytes);
-                let name = Path::new(OsStr::from_bytes(&name[name.iter().take_while(|byte| **byte == b'/').count()..]));
+                let name = Path::new(OsStr::from_bytes(
+                    &name[name.iter().take_while(|byte| **byte == b'/').count()..],
+                ));
                 let text = name.to_string_lossy();
-                let is_dest = path.file_name() == dest.file_name() && host.files().followed(&path)? == dest;
-                let wanted = !is_dest && !args.exclusion_patterns.iter().any(|pattern| wildcard::matches(pattern, &text));
-                match if wanted { member(args.format == Format::Zip || self.single, &path, name, host)? } else { None } {
+                let is_dest =
+                    path.file_name() == dest.file_name() && host.files().followed(&path)? == dest;
+                let wanted = !is_dest
+                    && !args
+                        .exclusion_patterns
+                        .iter()
+                        .any(|pattern| wildcard::matches(pattern, &text));
+                match if wanted {
+                    member(args.format == Format::Zip || self.single, &path, name, host)?
+                } else {
+                    None
+                } {
                     Some(member) => all.members.push((path, member)),
                     None => drop(all.left.insert(path)),
                 }
@@ -199,15 +240,32 @@ impl Sources {
                 (Some(above), Some(name)) => host.files().followed(above)?.join(name),
                 _ => host.files().followed(&target)?,
             };
-            let is_folder = host.files().stat(&at)?.is_some_and(|stat| stat.kind == FileKind::Directory);
-            if !is_folder && host.files().stat_followed(&at)?.is_some_and(|stat| stat.kind == FileKind::Directory) {
-                let message = format!("{} is a link to a folder: `remove` would take away the link alone", shown_path(&target));
+            let is_folder =
+                host.files().stat(&at)?.is_some_and(|stat| stat.kind == FileKind::Directory);
+            if !is_folder
+                && host
+                    .files()
+                    .stat_followed(&at)?
+                    .is_some_and(|stat| stat.kind == FileKind::Directory)
+            {
+                let message = format!(
+                    "{} is a link to a folder: `remove` would take away the link alone",
+                    shown_path(&target)
+                );
                 return Err(Failure::new(message).hint("name the folder itself").into());
             }
             // The same directory can be visible at several paths.
-            if dest.starts_with(&at) || is_folder && dest.ancestors().any(|above| is_one(above, &at)) {
-                let message = format!("the archive {} would lie in {}, which `remove` takes away", dest.display(), shown_path(&target));
-                return Err(Failure::new(message).hint("give `dest` another place, or leave `remove` out").into());
+            if dest.starts_with(&at)
+                || is_folder && dest.ancestors().any(|above| is_one(above, &at))
+            {
+                let message = format!(
+                    "the archive {} would lie in {}, which `remove` takes away",
+                    dest.display(),
+                    shown_path(&target)
+                );
+                return Err(Failure::new(message)
+                    .hint("give `dest` another place, or leave `remove` out")
+                    .into());
             }
             host.files().require_no_mounts(&target)?;
         }
@@ -245,7 +303,8 @@ fn expanded(paths: &[PathBuf], host: &mut Host) -> Result<Vec<PathBuf>, ModuleEr
     Ok(all)
 }
 
-/// Returns the deepest parent directory that all `paths` share, with a trailing slash; empty if there is none.
+/// Returns the deepest parent directory that all `paths` share, with a trailing slash; empty if
+/// there is none.
 fn root(paths: &[PathBuf]) -> Vec<u8> {
     let folder = |path: &'_ PathBuf| {
         let bytes = path.as_os_str().as_bytes();
@@ -253,7 +312,8 @@ fn root(paths: &[PathBuf]) -> Vec<u8> {
     };
     let folders: Vec<Vec<u8>> = paths.iter().filter_map(folder).collect();
     let Some(first) = folders.first() else { return Vec::new() };
-    let shared = |other: &Vec<u8>| first.iter().zip(other).take_while(|(one, other)| one == other).count();
+    let shared =
+        |other: &Vec<u8>| first.iter().zip(other).take_while(|(one, other)| one == other).count();
     let common = folders.iter().map(shared).min().unwrap_or(0);
     let end = first[..common].iter().rposition(|byte| *byte == b'/').map_or(0, |at| at + 1);
     first[..end].to_vec()
@@ -265,7 +325,8 @@ pub(super) fn below(folder: &Path, host: &mut Host) -> Result<Vec<PathBuf>, Modu
     let mut all = Vec::new();
     for name in host.files().names(folder)?.unwrap_or_default() {
         let path = folder.join(name);
-        let is_folder = host.files().stat(&path)?.is_some_and(|stat| stat.kind == FileKind::Directory);
+        let is_folder =
+            host.files().stat(&path)?.is_some_and(|stat| stat.kind == FileKind::Directory);
         all.push(path.clone());
         if is_folder {
             all.extend(below(&path, host)?);
@@ -274,9 +335,14 @@ pub(super) fn below(folder: &Path, host: &mut Host) -> Result<Vec<PathBuf>, Modu
     Ok(all)
 }
 
-/// Reads `path` as the archive member `name`; with `follows`, a symlink to a file is dereferenced. `None` for sockets, devices and missing
-/// paths.
-fn member(follows: bool, path: &Path, name: &Path, host: &mut Host) -> Result<Option<Member>, ModuleError> {
+/// Reads `path` as the archive member `name`; with `follows`, a symlink to a file is dereferenced.
+/// `None` for sockets, devices and missing paths.
+fn member(
+    follows: bool,
+    path: &Path,
+    name: &Path,
+    host: &mut Host,
+) -> Result<Option<Member>, ModuleError> {
     let stat = if follows { host.files().stat_followed(path)? } else { host.files().stat(path)? };
     // A symlink to a directory is not traversed, so store the symlink itself.
     let stat = match stat {
@@ -292,7 +358,13 @@ fn member(follows: bool, path: &Path, name: &Path, host: &mut Host) -> Result<Op
         _ => return Ok(None),
     };
     let owner = owner(&stat, host)?;
-    Ok(Some(Member { path: name.to_path_buf(), kind, mode: stat.mode & 0o7777, owner: Some(owner), modified: Some(stat.times.1.floor()) }))
+    Ok(Some(Member {
+        path: name.to_path_buf(),
+        kind,
+        mode: stat.mode & 0o7777,
+        owner: Some(owner),
+        modified: Some(stat.times.1.floor()),
+    }))
 }
 
 fn owner(stat: &Stat, host: &mut Host) -> Result<Owner, ModuleError> {
@@ -326,22 +398,29 @@ fn packed(
         return Ok(there);
     }
     if sources.single {
-        let content = members.iter().find_map(|member| if let Kind::File(content) = &member.kind { Some(content.clone()) } else { None });
+        let content = members.iter().find_map(|member| {
+            if let Kind::File(content) = &member.kind { Some(content.clone()) } else { None }
+        });
         return compressed(args.format, content.unwrap_or_default(), host);
     }
     match args.format {
         Format::Zip => zip(&members, host).map(LargeContent::from),
         format => {
-            let tar = tar(&members).map_err(|e| Failure::new(format!("cannot pack {}: {e}", dest.display())))?;
+            let tar = tar(&members)
+                .map_err(|e| Failure::new(format!("cannot pack {}: {e}", dest.display())))?;
             compressed(format, tar, host)
         }
     }
 }
 
-/// Returns true if the existing archive `old` holds exactly these members, in the wanted archive format.
+/// Returns true if the existing archive `old` holds exactly these members, in the wanted archive
+/// format.
 fn holds(args: &Args, sources: &Sources, members: &[&Member], old: &Unpacked) -> bool {
     let old = match old {
-        Unpacked::File(content) => return sources.single && matches!(members, [Member { kind: Kind::File(own), .. }] if own == content),
+        Unpacked::File(content) => {
+            return sources.single
+                && matches!(members, [Member { kind: Kind::File(own), .. }] if own == content);
+        }
         Unpacked::Archive(old) => old,
     };
     let handler = match args.format {
@@ -353,14 +432,18 @@ fn holds(args: &Args, sources: &Sources, members: &[&Member], old: &Unpacked) ->
     };
     // Zip archives store neither owners nor exact times.
     let same = |one: &Member, other: &Member| {
-        let exact = args.format == Format::Zip || one.owner == other.owner && one.modified == other.modified && one.mode == other.mode;
+        let exact = args.format == Format::Zip
+            || one.owner == other.owner && one.modified == other.modified && one.mode == other.mode;
         one.path == other.path && one.kind == other.kind && exact
     };
     let mut ours: Vec<&Member> = members.to_vec();
     let mut theirs: Vec<&Member> = old.members.iter().collect();
     ours.sort_by(|a, b| a.path.cmp(&b.path));
     theirs.sort_by(|a, b| a.path.cmp(&b.path));
-    !sources.single && old.handler == handler && ours.len() == theirs.len() && ours.iter().zip(theirs).all(|(one, other)| same(one, other))
+    !sources.single
+        && old.handler == handler
+        && ours.len() == theirs.len()
+        && ours.iter().zip(theirs).all(|(one, other)| same(one, other))
 }
 
 #[cfg(test)]

@@ -54,7 +54,11 @@ fn odd_tar(numbers: &mut Rng) -> Vec<u8> {
         header.as_old_mut().linkname[..target.len()].copy_from_slice(target);
         header.as_old_mut().linkflag = [numbers.of(b"0125340SLKxg7V")];
         let content = vec![b'x'; numbers.below(700)];
-        header.set_size(if numbers.below(4) == 0 { numbers.next() >> numbers.below(60) } else { content.len() as u64 });
+        header.set_size(if numbers.below(4) == 0 {
+            numbers.next() >> numbers.below(60)
+        } else {
+            content.len() as u64
+        });
         header.set_mode(numbers.next() as u32 & 0o7777);
         header.set_uid(0);
         header.set_gid(0);
@@ -113,9 +117,14 @@ fn readers_come_to_an_end_and_stay_inside() {
         damage(&mut bytes, &mut numbers);
         let mut bench = Bench::new();
         if let Ok(Unpacked::Archive(archive)) = unpack(bytes.clone().into(), "x", &mut bench.host) {
-            let leads_out =
-                |path: &std::path::Path| path.is_absolute() || path.components().any(|part| part == std::path::Component::ParentDir);
-            assert!(archive.members.iter().all(|member| !leads_out(&member.path)), "round {round}: {archive:?}");
+            let leads_out = |path: &std::path::Path| {
+                path.is_absolute()
+                    || path.components().any(|part| part == std::path::Component::ParentDir)
+            };
+            assert!(
+                archive.members.iter().all(|member| !leads_out(&member.path)),
+                "round {round}: {archive:?}"
+            );
         }
         if round % 4 < 2 {
             bench.write("a", &bytes);
@@ -123,8 +132,11 @@ fn readers_come_to_an_end_and_stay_inside() {
             let given = json!({"src": "/scratch/a", "remote_src": true, "dest": "/scratch/in"});
             // Whether it succeeds does not matter here.
             let _ = bench.run(true, &crate::files::archives::unarchive::MODULE, given);
-            let outside: Vec<String> =
-                bench.tree().into_iter().filter(|line| !line.starts_with("in/") && !line.starts_with("a ")).collect();
+            let outside: Vec<String> = bench
+                .tree()
+                .into_iter()
+                .filter(|line| !line.starts_with("in/") && !line.starts_with("a "))
+                .collect();
             assert_eq!(outside, [""; 0], "round {round}");
         }
     }

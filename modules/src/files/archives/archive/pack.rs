@@ -48,18 +48,30 @@ pub(super) fn zip(members: &[&Member], host: &mut Host) -> Result<Vec<u8>, Modul
     let broken = |e: zip::result::ZipError| ModuleError::failed(format!("cannot pack: {e}"));
     let mut writer = zip::ZipWriter::new(Cursor::new(Vec::new()));
     for member in members {
-        let at = Moment::at(Duration::from_secs(member.modified.map_or(0, |seconds| seconds.max(0.0) as u64)), east);
+        let at = Moment::at(
+            Duration::from_secs(member.modified.map_or(0, |seconds| seconds.max(0.0) as u64)),
+            east,
+        );
         let part = |number: u32| u8::try_from(number).unwrap_or(0);
         let year = u16::try_from(at.year).unwrap_or(1980);
-        let time = zip::DateTime::from_date_and_time(year, part(at.month), part(at.day), part(at.hour), part(at.minute), part(at.second));
+        let time = zip::DateTime::from_date_and_time(
+            year,
+            part(at.month),
+            part(at.day),
+            part(at.hour),
+            part(at.minute),
+            part(at.second),
+        );
         let options = zip::write::SimpleFileOptions::default()
             .compression_method(zip::CompressionMethod::Deflated)
             .unix_permissions(member.mode)
             // Zip cannot represent times before 1980.
             .last_modified_time(time.unwrap_or_default());
         let Some(name) = member.path.to_str() else {
-            let failure =
-                Failure::new(format!("cannot pack {}: its name is not UTF-8, as names in zip archives are", shown_path(&member.path)));
+            let failure = Failure::new(format!(
+                "cannot pack {}: its name is not UTF-8, as names in zip archives are",
+                shown_path(&member.path)
+            ));
             return Err(failure.hint("another `format` keeps names as they are").into());
         };
         match &member.kind {
@@ -71,21 +83,31 @@ pub(super) fn zip(members: &[&Member], host: &mut Host) -> Result<Vec<u8>, Modul
             Kind::Link(target) | Kind::Hard(target) => {
                 let Some(target) = target.to_str() else {
                     let shown = shown_path(&member.path);
-                    return Err(ModuleError::failed(format!("cannot pack {shown}: what it leads to has a name that is not UTF-8")));
+                    return Err(ModuleError::failed(format!(
+                        "cannot pack {shown}: what it leads to has a name that is not UTF-8"
+                    )));
                 };
-                writer.add_symlink(name, target, options.unix_permissions(0o777)).map_err(broken)?;
+                writer
+                    .add_symlink(name, target, options.unix_permissions(0o777))
+                    .map_err(broken)?;
             }
         }
     }
     Ok(writer.finish().map_err(broken)?.into_inner())
 }
 
-/// Compresses the bytes with gzip, xz or bzip2; for the formats tar and zip, returns them unchanged.
-pub(super) fn compressed(format: Format, plain: LargeContent, host: &mut Host) -> Result<LargeContent, ModuleError> {
+/// Compresses the bytes with gzip, xz or bzip2; for the formats tar and zip, returns them
+/// unchanged.
+pub(super) fn compressed(
+    format: Format,
+    plain: LargeContent,
+    host: &mut Host,
+) -> Result<LargeContent, ModuleError> {
     let broken = |e: std::io::Error| ModuleError::failed(format!("cannot compress: {e}"));
     match format {
         Format::Gz => {
-            let mut encoder = flate2::write::GzEncoder::new(Gathering::default(), flate2::Compression::default());
+            let mut encoder =
+                flate2::write::GzEncoder::new(Gathering::default(), flate2::Compression::default());
             encoder.write_all(&plain).map_err(broken)?;
             encoder.finish().and_then(Gathering::finish).map_err(broken)
         }
@@ -96,9 +118,13 @@ pub(super) fn compressed(format: Format, plain: LargeContent, host: &mut Host) -
         }
         Format::Bz2 => {
             if !host.has_program("bzip2") {
-                return Err(host.missing_program("bzip2", "install the package `bzip2`, or use another format"));
+                return Err(host.missing_program(
+                    "bzip2",
+                    "install the package `bzip2`, or use another format",
+                ));
             }
-            let command = Command { stdin: Some(plain.into_vec()), ..Command::new(["bzip2", "-c"]) };
+            let command =
+                Command { stdin: Some(plain.into_vec()), ..Command::new(["bzip2", "-c"]) };
             Ok(host.query(&command)?.require("packing with bzip2")?.stdout.into())
         }
         Format::Tar | Format::Zip => Ok(plain),

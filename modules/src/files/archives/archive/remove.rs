@@ -20,17 +20,26 @@ pub(super) fn packed(
     left: &HashSet<PathBuf>,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let members: HashMap<&Path, &Member> = members.iter().map(|(path, member)| (path.as_path(), member)).collect();
+    let members: HashMap<&Path, &Member> =
+        members.iter().map(|(path, member)| (path.as_path(), member)).collect();
     let mut all = Vec::new();
     for target in targets {
         let target: PathBuf = target.components().collect();
-        let is_folder = host.files().stat(&target)?.is_some_and(|stat| stat.kind == FileKind::Directory);
+        let is_folder =
+            host.files().stat(&target)?.is_some_and(|stat| stat.kind == FileKind::Directory);
         let inside = if is_folder { below(&target, host)? } else { Vec::new() };
         all.push((target, is_folder, inside));
     }
-    for path in all.iter().flat_map(|(target, is_folder, inside)| inside.iter().chain((!is_folder).then_some(target))) {
-        if !left.contains(path) && !is_as_packed(path, members.get(path.as_path()).copied(), host)? {
-            let failure = Failure::new(format!("{} came or changed while the archive was made: nothing was removed", shown_path(path)));
+    for path in all
+        .iter()
+        .flat_map(|(target, is_folder, inside)| inside.iter().chain((!is_folder).then_some(target)))
+    {
+        if !left.contains(path) && !is_as_packed(path, members.get(path.as_path()).copied(), host)?
+        {
+            let failure = Failure::new(format!(
+                "{} came or changed while the archive was made: nothing was removed",
+                shown_path(path)
+            ));
             return Err(failure.hint("does something still write there?").into());
         }
     }
@@ -49,11 +58,18 @@ pub(super) fn packed(
     Ok(())
 }
 
-/// Returns true if the path is a member of the archive and, for a file, still has the size and mtime that were packed.
-fn is_as_packed(path: &Path, member: Option<&Member>, host: &mut Host) -> Result<bool, ModuleError> {
+/// Returns true if the path is a member of the archive and, for a file, still has the size and
+/// mtime that were packed.
+fn is_as_packed(
+    path: &Path,
+    member: Option<&Member>,
+    host: &mut Host,
+) -> Result<bool, ModuleError> {
     let Some(member) = member else { return Ok(false) };
     Ok(match (&member.kind, host.files().stat_followed(path)?) {
-        (Kind::File(content), Some(stat)) => stat.size == content.len() as u64 && Some(stat.times.1.floor()) == member.modified,
+        (Kind::File(content), Some(stat)) => {
+            stat.size == content.len() as u64 && Some(stat.times.1.floor()) == member.modified
+        }
         (Kind::File(_), None) => false,
         _ => true,
     })

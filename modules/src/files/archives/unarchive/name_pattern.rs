@@ -1,8 +1,10 @@
-//! Patterns that select or exclude members: <https://www.gnu.org/software/tar/manual/html_section/wildcards.html>
+//! Patterns that select or exclude members:
+//! <https://www.gnu.org/software/tar/manual/html_section/wildcards.html>
 
 use protocol::wildcard;
 
-/// How a pattern is matched. `None` stands for the default, which differs between selecting and excluding.
+/// How a pattern is matched. `None` stands for the default, which differs between selecting and
+/// excluding.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Matching {
     pub(super) wildcards: Option<bool>,
@@ -29,12 +31,20 @@ impl NamePattern {
 
     /// Returns true if the pattern matches the name or one of its parent directories.
     pub(super) fn matches(&self, name: &str) -> bool {
-        let fold = |text: &str| if self.matching.ignore_case { text.to_lowercase() } else { text.to_owned() };
+        let fold = |text: &str| {
+            if self.matching.ignore_case { text.to_lowercase() } else { text.to_owned() }
+        };
         let (pattern, name) = (fold(&self.text), fold(name));
         let slashes = || name.match_indices('/').map(|(at, _)| at);
         let is_anchored = self.matching.anchored.unwrap_or(!self.excludes);
-        let mut starts = std::iter::once(0).chain(slashes().map(|at| at + 1).filter(|_| !is_anchored));
-        starts.any(|start| slashes().chain([name.len()]).filter(|end| *end > start).any(|end| self.equals(&pattern, &name[start..end])))
+        let mut starts =
+            std::iter::once(0).chain(slashes().map(|at| at + 1).filter(|_| !is_anchored));
+        starts.any(|start| {
+            slashes()
+                .chain([name.len()])
+                .filter(|end| *end > start)
+                .any(|end| self.equals(&pattern, &name[start..end]))
+        })
     }
 
     fn equals(&self, pattern: &str, name: &str) -> bool {
@@ -42,6 +52,7 @@ impl NamePattern {
             return pattern == name;
         }
         let depth = |text: &str| text.matches('/').count();
-        (!self.matching.wildcards_stop_at_slash || depth(pattern) == depth(name)) && wildcard::matches(pattern, name)
+        (!self.matching.wildcards_stop_at_slash || depth(pattern) == depth(name))
+            && wildcard::matches(pattern, name)
     }
 }

@@ -1,4 +1,5 @@
-//! The options of tar and unzip in `extra_opts`. They are implemented here, because a plan cannot run these programs.
+//! The options of tar and unzip in `extra_opts`. They are implemented here, because a plan cannot
+//! run these programs.
 
 use super::name_pattern::{Matching, NamePattern};
 use super::transform::Transform;
@@ -17,7 +18,8 @@ pub(super) struct Options {
     /// The members to extract; all if there are none. Each must be in the archive.
     pub(super) members: Vec<NamePattern>,
     pub(super) excluded: Vec<NamePattern>,
-    /// The matching options as they are after the last option. They apply to the arguments `include` and `exclude`.
+    /// The matching options as they are after the last option. They apply to the arguments
+    /// `include` and `exclude`.
     pub(super) matching: Matching,
     pub(super) transforms: Vec<Transform>,
     pub(super) strip_components: usize,
@@ -37,18 +39,32 @@ pub(super) struct Options {
 
 impl Options {
     /// Parses `extra_opts` for the archive called `archive_name`.
-    pub(super) fn parse(extra_opts: &[String], is_zip: bool, archive_name: &str) -> Result<Options, ModuleError> {
+    pub(super) fn parse(
+        extra_opts: &[String],
+        is_zip: bool,
+        archive_name: &str,
+    ) -> Result<Options, ModuleError> {
         let mut options = Options::default();
-        let mut words = extra_opts.iter().flat_map(|option| split_words(option)).filter(|word| !word.is_empty());
+        let mut words = extra_opts
+            .iter()
+            .flat_map(|option| split_words(option))
+            .filter(|word| !word.is_empty());
         while let Some(word) = words.next() {
-            let (name, value) = word.split_once('=').map_or((word, None), |(name, value)| (name, Some(value)));
+            let (name, value) =
+                word.split_once('=').map_or((word, None), |(name, value)| (name, Some(value)));
             if !word.starts_with('-') {
                 options.members.push(NamePattern::selecting(word, options.matching));
             } else if is_listed(WITH_VALUE, name) {
-                let missing = || ModuleError::failed(format!("{name} in `extra_opts` needs a value"));
+                let missing =
+                    || ModuleError::failed(format!("{name} in `extra_opts` needs a value"));
                 options.set_value(name, value.or_else(|| words.next()).ok_or_else(missing)?)?;
             } else if name == "--one-top-level" {
-                options.top_level = Some(value.unwrap_or_else(|| base_name(archive_name)).trim_end_matches('/').to_owned());
+                options.top_level = Some(
+                    value
+                        .unwrap_or_else(|| base_name(archive_name))
+                        .trim_end_matches('/')
+                        .to_owned(),
+                );
             } else {
                 options.set_flag(word, is_zip)?;
             }
@@ -59,10 +75,16 @@ impl Options {
     fn set_value(&mut self, name: &str, value: &str) -> Result<(), ModuleError> {
         match name {
             "--strip-components" | "--strip" => {
-                self.strip_components = value.parse().map_err(|_| ModuleError::failed(format!("{name} in `extra_opts` needs a number")))?;
+                self.strip_components = value.parse().map_err(|_| {
+                    ModuleError::failed(format!("{name} in `extra_opts` needs a number"))
+                })?;
             }
             "--transform" | "--xform" => {
-                let invalid = |why| ModuleError::failed(format!("the expression `{value}` of {name} in `extra_opts` is invalid: {why}"));
+                let invalid = |why| {
+                    ModuleError::failed(format!(
+                        "the expression `{value}` of {name} in `extra_opts` is invalid: {why}"
+                    ))
+                };
                 self.transforms.extend(Transform::parse_all(value).map_err(invalid)?);
             }
             "--exclude" => self.excluded.push(NamePattern::excluding(value, self.matching)),
@@ -76,11 +98,17 @@ impl Options {
         match (flag, is_zip) {
             ("-j", true) => self.flatten = true,
             ("-j", false) | ("-o", true) => {}
-            ("-n", true) | ("--skip-old-files" | "--keep-old-files" | "-k", _) => self.skip_existing = true,
+            ("-n", true) | ("--skip-old-files" | "--keep-old-files" | "-k", _) => {
+                self.skip_existing = true
+            }
             ("-C", true) | ("--ignore-case", _) => self.matching.ignore_case = true,
             ("--no-ignore-case", _) => self.matching.ignore_case = false,
-            ("--wildcards" | "--no-wildcards", _) => self.matching.wildcards = Some(flag == "--wildcards"),
-            ("--anchored" | "--no-anchored", _) => self.matching.anchored = Some(flag == "--anchored"),
+            ("--wildcards" | "--no-wildcards", _) => {
+                self.matching.wildcards = Some(flag == "--wildcards")
+            }
+            ("--anchored" | "--no-anchored", _) => {
+                self.matching.anchored = Some(flag == "--anchored")
+            }
             ("--wildcards-match-slash", _) => self.matching.wildcards_stop_at_slash = false,
             ("--no-wildcards-match-slash", _) => self.matching.wildcards_stop_at_slash = true,
             ("--keep-newer-files", _) => self.keep_newer = true,
@@ -93,7 +121,8 @@ impl Options {
             // unzip's `-x` begins a list of exclusions, and its `-a` converts line endings.
             _ if is_listed(WITHOUT_EFFECT, flag) && !(is_zip && matches!(flag, "-x" | "-a")) => {}
             _ => {
-                let failure = Failure::new(format!("the option {flag} in `extra_opts` is not understood"));
+                let failure =
+                    Failure::new(format!("the option {flag} in `extra_opts` is not understood"));
                 return Err(failure
                     .hint("`engine modules unarchive` lists the supported options; for others, run tar with `command`")
                     .into());
@@ -107,10 +136,12 @@ fn is_listed(list: &str, option: &str) -> bool {
     list.split_whitespace().any(|listed| listed == option)
 }
 
-/// Splits an item such as `--strip-components 1`. Names, patterns and expressions keep their spaces.
+/// Splits an item such as `--strip-components 1`. Names, patterns and expressions keep their
+/// spaces.
 fn split_words(item: &str) -> Vec<&str> {
     let name = item.split(['=', ' ']).next().unwrap_or_default();
-    let takes_text = matches!(name, "--transform" | "--xform" | "--exclude" | "--add-file" | "--one-top-level");
+    let takes_text =
+        matches!(name, "--transform" | "--xform" | "--exclude" | "--add-file" | "--one-top-level");
     match item[name.len()..].strip_prefix(' ') {
         Some(value) if takes_text => vec![name, value],
         _ if takes_text || !item.starts_with('-') => vec![item],
@@ -118,7 +149,8 @@ fn split_words(item: &str) -> Vec<&str> {
     }
 }
 
-/// Returns the file name of an archive without its extensions: `tool-1.2` for `/tmp/tool-1.2.tar.gz`.
+/// Returns the file name of an archive without its extensions: `tool-1.2` for
+/// `/tmp/tool-1.2.tar.gz`.
 fn base_name(archive: &str) -> &str {
     let name = archive.rsplit('/').next().unwrap_or(archive);
     let stem = name.rsplit_once('.').map_or(name, |(stem, _)| stem);

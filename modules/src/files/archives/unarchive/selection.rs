@@ -12,8 +12,8 @@ use std::ffi::OsString;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 
-/// Returns the selected members with their paths below `dest`. `stored_names` are their names as in the archive, where tar counts a
-/// leading `./` as a component.
+/// Returns the selected members with their paths below `dest`. `stored_names` are their names as in
+/// the archive, where tar counts a leading `./` as a component.
 pub(super) fn select_and_rename(
     members: Vec<Member>,
     stored_names: &[PathBuf],
@@ -21,26 +21,39 @@ pub(super) fn select_and_rename(
     options: &Options,
     archive_name: &str,
 ) -> Result<Vec<Member>, ModuleError> {
-    let with_wildcards = Matching { wildcards: options.matching.wildcards.or(Some(true)), ..options.matching };
-    let included: Vec<_> = args.include.iter().map(|text| NamePattern::selecting(text, with_wildcards)).collect();
-    let excluded: Vec<_> = args.exclude.iter().map(|text| NamePattern::excluding(text, options.matching)).collect();
-    let stored_by_path: HashMap<PathBuf, &PathBuf> = members.iter().map(|member| member.path.clone()).zip(stored_names).collect();
+    let with_wildcards =
+        Matching { wildcards: options.matching.wildcards.or(Some(true)), ..options.matching };
+    let included: Vec<_> =
+        args.include.iter().map(|text| NamePattern::selecting(text, with_wildcards)).collect();
+    let excluded: Vec<_> =
+        args.exclude.iter().map(|text| NamePattern::excluding(text, options.matching)).collect();
+    let stored_by_path: HashMap<PathBuf, &PathBuf> =
+        members.iter().map(|member| member.path.clone()).zip(stored_names).collect();
     let mut unmatched: Vec<&NamePattern> = options.members.iter().collect();
     let mut selected = Vec::new();
     for (member, stored) in members.into_iter().zip(stored_names) {
         let names = [to_text(stored), to_text(&member.path)];
         let matches = |pattern: &NamePattern| names.iter().any(|name| pattern.matches(name));
         unmatched.retain(|pattern| !matches(pattern));
-        let is_wanted = options.members.is_empty() && included.is_empty() || options.members.iter().chain(&included).any(matches);
-        if !is_wanted || options.excluded.iter().chain(&excluded).any(matches) || options.flatten && member.kind == Kind::Directory {
+        let is_wanted = options.members.is_empty() && included.is_empty()
+            || options.members.iter().chain(&included).any(matches);
+        if !is_wanted
+            || options.excluded.iter().chain(&excluded).any(matches)
+            || options.flatten && member.kind == Kind::Directory
+        {
             continue;
         }
         let Some(path) = rename(stored, NameKind::Member, options, archive_name)? else { continue };
         let kind = match member.kind {
-            Kind::Link(target) => Kind::Link(to_path(&transform(to_text(&target), NameKind::SymlinkTarget, options)?)),
+            Kind::Link(target) => {
+                Kind::Link(to_path(&transform(to_text(&target), NameKind::SymlinkTarget, options)?))
+            }
             Kind::Hard(target) => {
                 let stored = stored_by_path.get(&target).copied().unwrap_or(&target);
-                let Some(target) = rename(stored, NameKind::HardLinkTarget, options, archive_name)? else { continue };
+                let Some(target) = rename(stored, NameKind::HardLinkTarget, options, archive_name)?
+                else {
+                    continue;
+                };
                 Kind::Hard(target)
             }
             other => other,
@@ -48,18 +61,28 @@ pub(super) fn select_and_rename(
         selected.push(Member { path, kind, ..member });
     }
     if let Some(pattern) = unmatched.first() {
-        return Err(ModuleError::failed(format!("{}: Not found in archive {archive_name}", pattern.text)));
+        return Err(ModuleError::failed(format!(
+            "{}: Not found in archive {archive_name}",
+            pattern.text
+        )));
     }
     // New names can put a member below a symlink that it was not below in the archive.
     check_symlinks(selected, archive_name)
 }
 
 /// Returns the path below `dest` for a stored name, or `None` if the name becomes empty.
-fn rename(stored: &Path, kind: NameKind, options: &Options, archive_name: &str) -> Result<Option<PathBuf>, ModuleError> {
+fn rename(
+    stored: &Path,
+    kind: NameKind,
+    options: &Options,
+    archive_name: &str,
+) -> Result<Option<PathBuf>, ModuleError> {
     let name = transform(to_text(stored).trim_end_matches('/').to_owned(), kind, options)?;
     let components: Vec<&str> = name.split('/').filter(|component| !component.is_empty()).collect();
-    let skipped = if options.flatten { components.len().saturating_sub(1) } else { options.strip_components };
-    let path = inside(&to_path(&components.get(skipped..).unwrap_or_default().join("/")), archive_name)?;
+    let skipped =
+        if options.flatten { components.len().saturating_sub(1) } else { options.strip_components };
+    let path =
+        inside(&to_path(&components.get(skipped..).unwrap_or_default().join("/")), archive_name)?;
     if path.as_os_str().is_empty() {
         return Ok(None);
     }
@@ -71,7 +94,9 @@ fn rename(stored: &Path, kind: NameKind, options: &Options, archive_name: &str) 
 
 fn transform(name: String, kind: NameKind, options: &Options) -> Result<String, ModuleError> {
     options.transforms.iter().try_fold(name, |name, transform| {
-        transform.apply(&name, kind).map_err(|why| ModuleError::failed(format!("cannot apply --transform to {name}: {why}")))
+        transform.apply(&name, kind).map_err(|why| {
+            ModuleError::failed(format!("cannot apply --transform to {name}: {why}"))
+        })
     })
 }
 

@@ -1,4 +1,5 @@
-//! The expressions of tar's `--transform`: <https://www.gnu.org/software/tar/manual/html_section/transform.html>
+//! The expressions of tar's `--transform`:
+//! <https://www.gnu.org/software/tar/manual/html_section/transform.html>
 
 use fancy_regex::{Regex, RegexBuilder};
 
@@ -43,7 +44,8 @@ impl Transform {
                 rest = after;
                 continue;
             }
-            let mut chars = rest.strip_prefix('s').ok_or("it must have the form s/old/new/")?.chars();
+            let mut chars =
+                rest.strip_prefix('s').ok_or("it must have the form s/old/new/")?.chars();
             let delimiter = chars.next().ok_or("it must have the form s/old/new/")?;
             let (pattern, after) = split_unescaped(chars.as_str(), delimiter)?;
             let (replacement, after) = split_unescaped(after, delimiter)?;
@@ -54,13 +56,26 @@ impl Transform {
         Ok(transforms)
     }
 
-    fn new(pattern: &str, replacement: &str, flags: &str, mut scope: [bool; 3]) -> Result<Transform, String> {
-        flags.chars().filter(|flag| !flag.is_ascii_digit() && !"gix".contains(*flag)).try_for_each(|flag| set_scope(&mut scope, flag))?;
+    fn new(
+        pattern: &str,
+        replacement: &str,
+        flags: &str,
+        mut scope: [bool; 3],
+    ) -> Result<Transform, String> {
+        flags
+            .chars()
+            .filter(|flag| !flag.is_ascii_digit() && !"gix".contains(*flag))
+            .try_for_each(|flag| set_scope(&mut scope, flag))?;
         let occurrence = flags.trim_matches(|c: char| !c.is_ascii_digit()).parse().unwrap_or(1);
-        let pattern = RegexBuilder::new(&translate(pattern, flags.contains('x'))).case_insensitive(flags.contains('i')).build();
+        let pattern = RegexBuilder::new(&translate(pattern, flags.contains('x')))
+            .case_insensitive(flags.contains('i'))
+            .build();
         let pattern = pattern.map_err(|error| error.to_string())?;
         let replacement = parse_replacement(replacement)?;
-        if replacement.iter().any(|piece| matches!(piece, Piece::Group(number) if *number >= pattern.captures_len())) {
+        if replacement
+            .iter()
+            .any(|piece| matches!(piece, Piece::Group(number) if *number >= pattern.captures_len()))
+        {
             return Err("it refers to a group that it does not have".into());
         }
         Ok(Transform { pattern, replacement, occurrence, is_global: flags.contains('g'), scope })
@@ -72,14 +87,18 @@ impl Transform {
         }
         let (mut result, mut copied) = (String::new(), 0);
         let count = if self.is_global { usize::MAX } else { 1 };
-        for captures in self.pattern.captures_iter(name).skip(self.occurrence.saturating_sub(1)).take(count) {
+        for captures in
+            self.pattern.captures_iter(name).skip(self.occurrence.saturating_sub(1)).take(count)
+        {
             let captures = captures.map_err(|error| error.to_string())?;
             let Some(whole) = captures.get(0) else { continue };
             result.push_str(&name[copied..whole.start()]);
             for piece in &self.replacement {
                 match piece {
                     Piece::Literal(c) => result.push(*c),
-                    Piece::Group(number) => result.push_str(captures.get(*number).map_or("", |group| group.as_str())),
+                    Piece::Group(number) => {
+                        result.push_str(captures.get(*number).map_or("", |group| group.as_str()))
+                    }
                 }
             }
             copied = whole.end();
@@ -93,7 +112,9 @@ impl Transform {
 
 /// Applies one of the flags `r`, `s` and `h`, or their negations in upper case.
 fn set_scope(scope: &mut [bool; 3], flag: char) -> Result<(), String> {
-    let index = "rsh".find(flag.to_ascii_lowercase()).ok_or_else(|| format!("the flag {flag} is unknown"))?;
+    let index = "rsh"
+        .find(flag.to_ascii_lowercase())
+        .ok_or_else(|| format!("the flag {flag} is unknown"))?;
     scope[index] = flag.is_ascii_lowercase();
     Ok(())
 }
@@ -118,7 +139,9 @@ fn parse_replacement(text: &str) -> Result<Vec<Piece>, String> {
             '&' => Piece::Group(0),
             '\\' => match chars.next().unwrap_or('\\') {
                 digit @ '0'..='9' => Piece::Group(usize::from(digit as u8 - b'0')),
-                letter if letter.is_ascii_alphabetic() => return Err(format!("\\{letter} is not supported")),
+                letter if letter.is_ascii_alphabetic() => {
+                    return Err(format!("\\{letter} is not supported"));
+                }
                 other => Piece::Literal(other),
             },
             other => Piece::Literal(other),
@@ -127,7 +150,8 @@ fn parse_replacement(text: &str) -> Result<Vec<Piece>, String> {
     Ok(pieces)
 }
 
-/// Translates a POSIX basic or extended regular expression, with GNU's extensions, to the syntax of fancy-regex.
+/// Translates a POSIX basic or extended regular expression, with GNU's extensions, to the syntax of
+/// fancy-regex.
 fn translate(pattern: &str, is_extended: bool) -> String {
     let (mut result, mut chars) = (String::new(), pattern.chars());
     let mut is_at_start = true;
@@ -140,7 +164,9 @@ fn translate(pattern: &str, is_extended: bool) -> String {
             _ if is_escaped => false,
             '*' => !is_at_start,
             '^' => is_extended || is_at_start,
-            '$' => is_extended || rest.is_empty() || rest.starts_with("\\)") || rest.starts_with("\\|"),
+            '$' => {
+                is_extended || rest.is_empty() || rest.starts_with("\\)") || rest.starts_with("\\|")
+            }
             _ => matches!(c, '.' | '['),
         };
         if is_special {
@@ -158,7 +184,8 @@ fn translate(pattern: &str, is_extended: bool) -> String {
     result
 }
 
-/// Translates a bracket expression from just after its `[`, and returns the text that follows it. POSIX has no escapes in brackets.
+/// Translates a bracket expression from just after its `[`, and returns the text that follows it.
+/// POSIX has no escapes in brackets.
 fn translate_bracket<'a>(text: &'a str, result: &mut String) -> &'a str {
     let members = text.strip_prefix('^').inspect(|_| result.push('^')).unwrap_or(text);
     let mut at = 0;
@@ -167,7 +194,11 @@ fn translate_bracket<'a>(text: &'a str, result: &mut String) -> &'a str {
             result.push(']');
             return &members[at + 1..];
         }
-        let class_length = members[at..].starts_with("[:").then(|| members[at..].find(":]")).flatten().map(|end| end + 2);
+        let class_length = members[at..]
+            .starts_with("[:")
+            .then(|| members[at..].find(":]"))
+            .flatten()
+            .map(|end| end + 2);
         if class_length.is_none() && "\\[]&~".contains(c) {
             result.push('\\');
         }

@@ -41,7 +41,11 @@ impl Entry {
 
     /// Returns the comments between the entry's lines, which are kept if its option is removed.
     pub(super) fn comments(self) -> impl Iterator<Item = Entry> {
-        self.lines.into_iter().skip(1).filter(|line| is_idle(line)).map(|line| Entry { lines: vec![line], option: None })
+        self.lines
+            .into_iter()
+            .skip(1)
+            .filter(|line| is_idle(line))
+            .map(|line| Entry { lines: vec![line], option: None })
     }
 
     /// Returns the line ending of the entry's first line; `None` if it has none.
@@ -50,7 +54,8 @@ impl Entry {
     }
 }
 
-/// Parses INI text into entries, joining continuation lines. Returns them with the file's line ending.
+/// Parses INI text into entries, joining continuation lines. Returns them with the file's line
+/// ending.
 pub(super) fn read(text: &str) -> (Vec<Entry>, &'static str) {
     let mut entries: Vec<Entry> = Vec::new();
     let mut lines = text.split_inclusive('\n').peekable();
@@ -92,7 +97,10 @@ pub(super) fn read(text: &str) -> (Vec<Entry>, &'static str) {
 /// indent their options, a line that looks like an option is treated as one.
 fn continues(first: &str, last: &str, next: &str) -> bool {
     let indent = |line: &str| line.len() - line.trim_start().len();
-    let named = |name: &str| name.starts_with(char::is_alphabetic) && name.chars().all(|c| c.is_alphanumeric() || " ._-".contains(c));
+    let named = |name: &str| {
+        name.starts_with(char::is_alphabetic)
+            && name.chars().all(|c| c.is_alphanumeric() || " ._-".contains(c))
+    };
     let section = heading(next).is_some();
     let own = section || next.split_once('=').is_some_and(|(name, _)| named(name.trim()));
     let open = last.trim_end();
@@ -100,7 +108,8 @@ fn continues(first: &str, last: &str, next: &str) -> bool {
         // A Windows directory path can also end with a backslash.
         return !(section && indent(next) == 0) && (!own || text.ends_with(char::is_whitespace));
     }
-    indent(next) > indent(first) && (!own || open.ends_with(['=', ',']) || first != last && !has_value(first))
+    indent(next) > indent(first)
+        && (!own || open.ends_with(['=', ',']) || first != last && !has_value(first))
 }
 
 /// Returns false only if the line has a `=` with nothing after it.
@@ -118,7 +127,8 @@ fn heading(line: &str) -> Option<&str> {
     line.trim().strip_prefix('[')?.split_once(']').map(|(name, _)| name.trim())
 }
 
-/// Parses `name = value` or a bare name, also if commented out; `None` for blank lines and headings.
+/// Parses `name = value` or a bare name, also if commented out; `None` for blank lines and
+/// headings.
 fn setting(line: &str) -> Option<Setting> {
     let text = line.trim();
     // Several comment characters mark prose or an example, not a disabled option.
@@ -126,7 +136,9 @@ fn setting(line: &str) -> Option<Setting> {
     if plain.is_empty() || plain.starts_with('[') {
         return None;
     }
-    let (name, value) = plain.split_once('=').map_or((plain, None), |(name, value)| (name.trim(), Some(value.trim().to_string())));
+    let (name, value) = plain
+        .split_once('=')
+        .map_or((plain, None), |(name, value)| (name.trim(), Some(value.trim().to_string())));
     Some(Setting { name: name.to_string(), value, inactive: plain.len() != text.len() })
 }
 
@@ -139,9 +151,18 @@ mod tests {
     fn whatever_a_file_holds_is_kept() {
         let mut chance = Chance(2);
         for _ in 0..5000 {
-            let text = chance.text(&["a", "=", "[", "]", "\\", "\n", "\r\n", "\n  ", "#", ";", ",", "\u{e9}", " ", "\t"], 20);
+            let text = chance.text(
+                &[
+                    "a", "=", "[", "]", "\\", "\n", "\r\n", "\n  ", "#", ";", ",", "\u{e9}", " ",
+                    "\t",
+                ],
+                20,
+            );
             let (entries, _) = read(&text);
-            assert_eq!(entries.iter().flat_map(|entry| entry.lines.clone()).collect::<String>(), text);
+            assert_eq!(
+                entries.iter().flat_map(|entry| entry.lines.clone()).collect::<String>(),
+                text
+            );
         }
     }
 
@@ -161,8 +182,15 @@ mod tests {
             ("a = https://x\r\n  https://y?z=1\r\n", vec![2]),
         ] {
             let (entries, _) = read(text);
-            assert_eq!(entries.iter().map(|entry| entry.lines.len()).collect::<Vec<_>>(), lines, "{text:?}");
-            assert_eq!(entries.iter().flat_map(|entry| entry.lines.clone()).collect::<String>(), text);
+            assert_eq!(
+                entries.iter().map(|entry| entry.lines.len()).collect::<Vec<_>>(),
+                lines,
+                "{text:?}"
+            );
+            assert_eq!(
+                entries.iter().flat_map(|entry| entry.lines.clone()).collect::<String>(),
+                text
+            );
         }
     }
 }

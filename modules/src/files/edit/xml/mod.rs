@@ -86,15 +86,25 @@ enum Task {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     refuse_contradictions(args)?;
-    let spaces: Vec<(String, String)> = args.namespaces.iter().map(|(prefix, space)| (prefix.to_string(), space.to_string())).collect();
+    let spaces: Vec<(String, String)> = args
+        .namespaces
+        .iter()
+        .map(|(prefix, space)| (prefix.to_string(), space.to_string()))
+        .collect();
     let (path, before) = source(args, host)?;
     let reading = Reading { no_blanks: args.pretty_print, no_cdata: args.strip_cdata_tags };
-    let what = args.path.as_ref().map_or_else(|| "xmlstring".to_string(), |path| path.display().to_string());
-    let tree = Tree::parse(&before, reading).map_err(|why| ModuleError::failed(format!("Error while parsing document: {what} ({why})")))?;
+    let what = args
+        .path
+        .as_ref()
+        .map_or_else(|| "xmlstring".to_string(), |path| path.display().to_string());
+    let tree = Tree::parse(&before, reading).map_err(|why| {
+        ModuleError::failed(format!("Error while parsing document: {what} ({why})"))
+    })?;
     let shown = args.xpath.as_deref().unwrap_or_default();
     let expression = args.xpath.as_deref().map(|text| {
-        host::formats::xml::xpath::parse(text)
-            .map_err(|why| ModuleError::failed(format!("Syntax error in xpath expression: {text} ({why})")))
+        host::formats::xml::xpath::parse(text).map_err(|why| {
+            ModuleError::failed(format!("Syntax error in xpath expression: {text} ({why})"))
+        })
     });
     let expression = expression.transpose()?;
     let was = tree.write(args.pretty_print);
@@ -107,7 +117,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             ("state", Value::str(args.state.word())),
         ]),
     );
-    let (outcome, task) = run(args, expression.as_ref(), &mut editor, outcome).map_err(ModuleError::failed)?;
+    let (outcome, task) =
+        run(args, expression.as_ref(), &mut editor, outcome).map_err(ModuleError::failed)?;
     let after = editor.tree.write(args.pretty_print);
     let differs = matches!(task, Task::Change) && after != was;
     let after = if end_of(&before) == "\r\n" { after.replace('\n', "\r\n") } else { after };
@@ -119,13 +130,23 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let Some(path) = path else {
         if differs {
             // Nothing on the host changes, but the returned string differs from the input.
-            let change = Change::new(Action::Run, "text", "xmlstring").field("content", before.as_str(), after.as_str());
+            let change = Change::new(Action::Run, "text", "xmlstring").field(
+                "content",
+                before.as_str(),
+                after.as_str(),
+            );
             host.record(change);
         }
         return Ok(outcome.with("xmlstring", after));
     };
     let kept = match differs {
-        true => host.edit(&path, Content::of(after.into_bytes()), Desired::default(), args.backup, None)?,
+        true => host.edit(
+            &path,
+            Content::of(after.into_bytes()),
+            Desired::default(),
+            args.backup,
+            None,
+        )?,
         false => None,
     };
     Ok(host.with_copy(outcome, kept))
@@ -136,7 +157,8 @@ fn refuse_contradictions(args: &Args) -> Result<(), ModuleError> {
         true => Err(ModuleError::failed(format!("parameters are mutually exclusive: {names}"))),
         false => Ok(()),
     };
-    let (add, set, value) = (args.add_children.is_some(), args.set_children.is_some(), args.value.is_some());
+    let (add, set, value) =
+        (args.add_children.is_some(), args.set_children.is_some(), args.value.is_some());
     both(
         &[add, args.content.is_some(), args.count, args.print_match, set, value],
         "add_children|content|count|print_match|set_children|value",
@@ -160,36 +182,54 @@ fn refuse_contradictions(args: &Args) -> Result<(), ModuleError> {
         (args.insertafter, "insertafter"),
     ] {
         if given && args.xpath.is_none() {
-            return Err(ModuleError::failed(format!("missing parameter(s) required by '{name}': xpath")));
+            return Err(ModuleError::failed(format!(
+                "missing parameter(s) required by '{name}': xpath"
+            )));
         }
     }
     Ok(())
 }
 
-/// Returns the resolved path of the XML file and its text, decoded as it declares; for `xmlstring`, no path and that text.
+/// Returns the resolved path of the XML file and its text, decoded as it declares; for `xmlstring`,
+/// no path and that text.
 fn source(args: &Args, host: &mut Host) -> Result<(Option<PathBuf>, String), ModuleError> {
     let Some(path) = &args.path else {
         return Ok((None, args.xmlstring.clone().unwrap_or_default()));
     };
-    let missing = || Failure::new(format!("The target XML source '{}' does not exist.", path.display()));
+    let missing =
+        || Failure::new(format!("The target XML source '{}' does not exist.", path.display()));
     let real = host.resolve(path)?;
     let bytes = host.files().read(&real)?.ok_or_else(missing)?;
     // Everything before the encoding name must be ASCII.
     let head = String::from_utf8_lossy(&bytes[..bytes.len().min(200)]).into_owned();
-    let declaration =
-        head.trim_start_matches('\u{feff}').strip_prefix("<?xml").and_then(|rest| rest.split_once("?>")).map(|(inner, _)| inner);
+    let declaration = head
+        .trim_start_matches('\u{feff}')
+        .strip_prefix("<?xml")
+        .and_then(|rest| rest.split_once("?>"))
+        .map(|(inner, _)| inner);
     let name = declaration.and_then(|text| text.split_once("encoding")).and_then(|(_, rest)| {
         let rest = rest.trim_start().strip_prefix('=')?.trim_start();
         let quote = rest.chars().next()?;
         rest[quote.len_utf8()..].split(quote).next()
     });
-    let text = encoding::decode(&bytes, name.unwrap_or("utf-8"), host)
-        .map_err(|_| Failure::new(format!("Error while parsing document: {} (it is not {})", path.display(), name.unwrap_or("UTF-8"))))?;
+    let text = encoding::decode(&bytes, name.unwrap_or("utf-8"), host).map_err(|_| {
+        Failure::new(format!(
+            "Error while parsing document: {} (it is not {})",
+            path.display(),
+            name.unwrap_or("UTF-8")
+        ))
+    })?;
     Ok((Some(real), text))
 }
 
-/// Runs the task's query or edit on the document. Returns the result and whether it was a query, an edit or only pretty-printing.
-fn run(args: &Args, expression: Option<&Expression>, editor: &mut Editor<'_>, outcome: Outcome) -> Result<(Outcome, Task), String> {
+/// Runs the task's query or edit on the document. Returns the result and whether it was a query, an
+/// edit or only pretty-printing.
+fn run(
+    args: &Args,
+    expression: Option<&Expression>,
+    editor: &mut Editor<'_>,
+    outcome: Outcome,
+) -> Result<(Outcome, Task), String> {
     let Some(expression) = expression else {
         return match args.pretty_print {
             true => Ok((outcome, Task::Layout)),
@@ -197,13 +237,21 @@ fn run(args: &Args, expression: Option<&Expression>, editor: &mut Editor<'_>, ou
         };
     };
     if args.print_match {
-        let places: Vec<String> = editor.items(expression)?.iter().map(|item| place(editor, item)).collect();
-        let msg = format!("selector '{}' match: {}", editor.shown, serde_json::json!(places).to_string().replace("\",\"", "\", \""));
+        let places: Vec<String> =
+            editor.items(expression)?.iter().map(|item| place(editor, item)).collect();
+        let msg = format!(
+            "selector '{}' match: {}",
+            editor.shown,
+            serde_json::json!(places).to_string().replace("\",\"", "\", \"")
+        );
         return Ok((outcome.with("matches", Value::list([])).with("msg", msg), Task::Look));
     }
     if args.count {
         let count = editor.items(expression)?.len() as i64;
-        return Ok((outcome.with("count", count).with("msg", format!("found {count} nodes")), Task::Look));
+        return Ok((
+            outcome.with("count", count).with("msg", format!("found {count} nodes")),
+            Task::Look,
+        ));
     }
     if let Some(shown) = args.content {
         return Ok((content(shown, editor, expression, outcome)?, Task::Look));
@@ -215,7 +263,11 @@ fn run(args: &Args, expression: Option<&Expression>, editor: &mut Editor<'_>, ou
         editor.set(expression, &children)?;
     } else if let Some(children) = &args.add_children {
         let children = children_of(args, children, editor)?;
-        editor.add(expression, &children, (args.insertbefore || args.insertafter).then_some(args.insertafter))?;
+        editor.add(
+            expression,
+            &children,
+            (args.insertbefore || args.insertafter).then_some(args.insertafter),
+        )?;
     } else {
         editor.ensure(expression)?;
         if let Some(value) = &args.value {
@@ -232,8 +284,14 @@ fn place(editor: &Editor<'_>, item: &Item) -> String {
     editor.tree.place(item.node) + &attribute
 }
 
-/// Adds the texts or attributes of the matched elements to the result as `matches`, with their `count`. Fails if none match.
-fn content(shown: Shown, editor: &Editor<'_>, expression: &Expression, outcome: Outcome) -> Result<Outcome, String> {
+/// Adds the texts or attributes of the matched elements to the result as `matches`, with their
+/// `count`. Fails if none match.
+fn content(
+    shown: Shown,
+    editor: &Editor<'_>,
+    expression: &Expression,
+    outcome: Outcome,
+) -> Result<Outcome, String> {
     let elements = editor.elements(expression)?;
     if elements.is_empty() {
         return Err(format!("Xpath {} does not reference a node!", editor.shown));
@@ -244,7 +302,13 @@ fn content(shown: Shown, editor: &Editor<'_>, expression: &Expression, outcome: 
             let name = editor.tree.name(*id).map(Name::full).unwrap_or_default();
             let inner = match shown {
                 Shown::Text => editor.tree.text(*id).map_or(Value::Null, Value::from),
-                Shown::Attribute => Value::map(editor.tree.attributes(*id).iter().map(|(name, value)| (name.full(), Value::str(value)))),
+                Shown::Attribute => Value::map(
+                    editor
+                        .tree
+                        .attributes(*id)
+                        .iter()
+                        .map(|(name, value)| (name.full(), Value::str(value))),
+                ),
             };
             Value::map([(name, inner)])
         })
@@ -255,7 +319,11 @@ fn content(shown: Shown, editor: &Editor<'_>, expression: &Expression, outcome: 
 
 /// Builds unattached elements from the values of `add_children` or `set_children`, parsed according
 /// to `input_type`.
-fn children_of(args: &Args, given: &[Value], editor: &mut Editor<'_>) -> Result<Vec<host::formats::xml::tree::Id>, String> {
+fn children_of(
+    args: &Args,
+    given: &[Value],
+    editor: &mut Editor<'_>,
+) -> Result<Vec<host::formats::xml::tree::Id>, String> {
     let one = |child: &Value| match args.input_type {
         Input::Yaml => editor.child(child),
         Input::Xml => editor.literal(&child.reveal().to_string()),
@@ -263,14 +331,21 @@ fn children_of(args: &Args, given: &[Value], editor: &mut Editor<'_>) -> Result<
     given.iter().map(one).collect()
 }
 
-fn set_value(args: &Args, value: &str, editor: &mut Editor<'_>, expression: &Expression) -> Result<(), String> {
+fn set_value(
+    args: &Args,
+    value: &str,
+    editor: &mut Editor<'_>,
+    expression: &Expression,
+) -> Result<(), String> {
     for id in editor.elements(expression)? {
         match &args.attribute {
             Some(attribute) => {
                 let name = editor.named(&attribute.reveal().to_string())?;
                 editor.tree.set_attribute(id, name, value);
             }
-            None if editor.tree.text(id).unwrap_or_default() != value => editor.tree.set_text(id, value),
+            None if editor.tree.text(id).unwrap_or_default() != value => {
+                editor.tree.set_text(id, value)
+            }
             None => {}
         }
     }

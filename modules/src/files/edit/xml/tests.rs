@@ -12,7 +12,11 @@ fn after(before: &str, args: serde_json::Value) -> (String, Outcome) {
     let mut bench = Bench::new();
     bench.write("f", before);
     let given = merged(json!({"path": "/scratch/f"}), &args);
-    let (outcome, _) = if args.get("add_children").is_some() { bench.apply(&MODULE, given) } else { bench.law(&MODULE, given) };
+    let (outcome, _) = if args.get("add_children").is_some() {
+        bench.apply(&MODULE, given)
+    } else {
+        bench.law(&MODULE, given)
+    };
     (bench.read("f").unwrap(), outcome)
 }
 
@@ -28,17 +32,45 @@ fn typographic_quotes_in_the_declaration_break_nothing_off() {
 fn changes_what_is_found() {
     for (args, old, new) in [
         (json!({"xpath": "/business/rating", "value": 11}), ">10</rating>", ">11</rating>"),
-        (json!({"xpath": "//rating", "attribute": "subjective", "value": "false"}), "\"true\"", "\"false\""),
-        (json!({"xpath": "//rating", "attribute": "stars", "value": "<5>"}), "\"true\"", "\"true\" stars=\"&lt;5&gt;\""),
+        (
+            json!({"xpath": "//rating", "attribute": "subjective", "value": "false"}),
+            "\"true\"",
+            "\"false\"",
+        ),
+        (
+            json!({"xpath": "//rating", "attribute": "stars", "value": "<5>"}),
+            "\"true\"",
+            "\"true\" stars=\"&lt;5&gt;\"",
+        ),
         (json!({"xpath": "//rating/@subjective", "state": "absent"}), " subjective=\"true\"", ""),
         (json!({"xpath": "//rating/text()", "state": "absent"}), ">10</rating>", "/>"),
         (json!({"xpath": "//beer[2]", "state": "absent"}), "<beer>Schlitz</beer>\n  ", ""),
-        (json!({"xpath": "/business/new/deep", "value": "x"}), "</business>", "<new><deep>x</deep></new></business>"),
-        (json!({"xpath": "/business/new[@a='1' and text()='v']/deep"}), "</business>", "<new a=\"1\">v<deep/></new></business>"),
+        (
+            json!({"xpath": "/business/new/deep", "value": "x"}),
+            "</business>",
+            "<new><deep>x</deep></new></business>",
+        ),
+        (
+            json!({"xpath": "/business/new[@a='1' and text()='v']/deep"}),
+            "</business>",
+            "<new a=\"1\">v<deep/></new></business>",
+        ),
         (json!({"xpath": "/business/new/@at"}), "</business>", "<new at=\"\"/></business>"),
-        (json!({"xpath": "/business/rating/text()='7'"}), "</business>", "<rating>7</rating></business>"),
-        (json!({"xpath": "//beers", "set_children": []}), "<beer>Rochefort 10</beer>\n    <beer>Schlitz</beer>\n  ", ""),
-        (json!({"xpath": "//beers", "add_children": [{"beer": "Old"}, "beer"]}), "  </beers>", "  <beer>Old</beer><beer/></beers>"),
+        (
+            json!({"xpath": "/business/rating/text()='7'"}),
+            "</business>",
+            "<rating>7</rating></business>",
+        ),
+        (
+            json!({"xpath": "//beers", "set_children": []}),
+            "<beer>Rochefort 10</beer>\n    <beer>Schlitz</beer>\n  ",
+            "",
+        ),
+        (
+            json!({"xpath": "//beers", "add_children": [{"beer": "Old"}, "beer"]}),
+            "  </beers>",
+            "  <beer>Old</beer><beer/></beers>",
+        ),
         (
             json!({"xpath": "//beers", "add_children": [{"b": {"a": 5, "_": [{"sub": "y"}, "z"]}}]}),
             "  </beers>",
@@ -81,17 +113,29 @@ fn leaves_every_byte_where_nothing_changes() {
     let head = "<?xml version=\"1.0\"?>\n<!-- c -->\n<a x=\"1\" y=\"2\"><b/>\n</a>\n";
     assert_eq!(after(odd, json!({"xpath": "/a", "attribute": "y", "value": "2"})).0, head);
     let windows = head.replace(" y=\"2\"", "").replace('\n', "\r\n");
-    assert_eq!(after(&windows, json!({"xpath": "/a", "attribute": "y", "value": "2"})).0, head.replace('\n', "\r\n"));
+    assert_eq!(
+        after(&windows, json!({"xpath": "/a", "attribute": "y", "value": "2"})).0,
+        head.replace('\n', "\r\n")
+    );
 }
 
 #[test]
 fn lays_out() {
-    let (text, _) = after("<a><b>x</b> <c><d/></c>\n<e>t<f/> </e></a>", json!({"pretty_print": true}));
-    assert_eq!(text, format!("{HEAD}<a>\n  <b>x</b>\n  <c>\n    <d/>\n  </c>\n  <e>t<f/> </e>\n</a>\n"));
+    let (text, _) =
+        after("<a><b>x</b> <c><d/></c>\n<e>t<f/> </e></a>", json!({"pretty_print": true}));
+    assert_eq!(
+        text,
+        format!("{HEAD}<a>\n  <b>x</b>\n  <c>\n    <d/>\n  </c>\n  <e>t<f/> </e>\n</a>\n")
+    );
     assert_eq!(after(&text, json!({"pretty_print": true})).0, text);
-    let kept = after("<a><![CDATA[x<]]></a>", json!({"xpath": "/a", "attribute": "b", "value": "1"})).0;
+    let kept =
+        after("<a><![CDATA[x<]]></a>", json!({"xpath": "/a", "attribute": "b", "value": "1"})).0;
     assert_eq!(kept, format!("{HEAD}<a b=\"1\"><![CDATA[x<]]></a>"));
-    let plain = after("<a><![CDATA[x<]]></a>", json!({"xpath": "/a", "attribute": "b", "value": "1", "strip_cdata_tags": true})).0;
+    let plain = after(
+        "<a><![CDATA[x<]]></a>",
+        json!({"xpath": "/a", "attribute": "b", "value": "1", "strip_cdata_tags": true}),
+    )
+    .0;
     assert_eq!(plain, format!("{HEAD}<a b=\"1\">x&lt;</a>"));
 }
 
@@ -102,11 +146,18 @@ fn answers_questions() {
     let (_, outcome) = after(BEERS, json!({"xpath": "//rating", "content": "attribute"}));
     assert_eq!(returned(&outcome, "matches"), "[{'rating': {'subjective': 'true'}}]");
     let (_, outcome) = after(BEERS, json!({"xpath": "//@*", "count": true}));
-    assert_eq!((returned(&outcome, "count"), returned(&outcome, "msg")), ("2".into(), "found 2 nodes".into()));
+    assert_eq!(
+        (returned(&outcome, "count"), returned(&outcome, "msg")),
+        ("2".into(), "found 2 nodes".into())
+    );
     let (_, outcome) = after(BEERS, json!({"xpath": "//beer", "print_match": true}));
-    assert_eq!(returned(&outcome, "msg"), r#"selector '//beer' match: ["/business/beers/beer[1]", "/business/beers/beer[2]"]"#);
+    assert_eq!(
+        returned(&outcome, "msg"),
+        r#"selector '//beer' match: ["/business/beers/beer[1]", "/business/beers/beer[2]"]"#
+    );
     let mut bench = Bench::new();
-    let (outcome, changes) = bench.apply(&MODULE, json!({"xmlstring": "<a><b/></a>", "xpath": "/a/b", "value": "1"}));
+    let (outcome, changes) =
+        bench.apply(&MODULE, json!({"xmlstring": "<a><b/></a>", "xpath": "/a/b", "value": "1"}));
     assert_eq!(returned(&outcome, "xmlstring"), format!("{HEAD}<a><b>1</b></a>"));
     assert_eq!((changes.len(), changes[0].action), (1, Action::Run));
 }
@@ -116,10 +167,22 @@ fn namespaces_have_the_prefixes_of_the_document() {
     let pom = "<project xmlns=\"urn:m\" xmlns:x=\"urn:x\"><modules><module>a</module></modules></project>";
     let spaces = json!({"m": "urn:m", "y": "urn:x", "z": "urn:z"});
     for (args, old, new) in [
-        (json!({"xpath": "/m:project/m:modules", "set_children": [{"m:module": "b"}]}), ">a<", ">b<"),
+        (
+            json!({"xpath": "/m:project/m:modules", "set_children": [{"m:module": "b"}]}),
+            ">a<",
+            ">b<",
+        ),
         (json!({"xpath": "/m:project/m:new/y:new"}), "</project>", "<new><x:new/></new></project>"),
-        (json!({"xpath": "/m:project/z:new"}), "</project>", "<ns0:new xmlns:ns0=\"urn:z\"/></project>"),
-        (json!({"xpath": "//m:module", "attribute": "y:at", "value": "1"}), "<module>", "<module x:at=\"1\">"),
+        (
+            json!({"xpath": "/m:project/z:new"}),
+            "</project>",
+            "<ns0:new xmlns:ns0=\"urn:z\"/></project>",
+        ),
+        (
+            json!({"xpath": "//m:module", "attribute": "y:at", "value": "1"}),
+            "<module>",
+            "<module x:at=\"1\">",
+        ),
         (json!({"xpath": "//m:module/@y:at"}), "<module>", "<module x:at=\"\">"),
         (json!({"xpath": "//*[local-name()='module']", "value": "c"}), ">a<", ">c<"),
     ] {
@@ -127,7 +190,8 @@ fn namespaces_have_the_prefixes_of_the_document() {
         given["namespaces"] = spaces.clone();
         assert_eq!(after(pom, given).0, format!("{HEAD}{}", pom.replacen(old, new, 1)), "{args}");
     }
-    let (_, outcome) = after(pom, json!({"xpath": "//m:module", "namespaces": spaces, "content": "text"}));
+    let (_, outcome) =
+        after(pom, json!({"xpath": "//m:module", "namespaces": spaces, "content": "text"}));
     assert_eq!(returned(&outcome, "matches"), "[{'{urn:m}module': 'a'}]");
 }
 
@@ -173,7 +237,11 @@ fn entities_of_the_document_stay() {
     for (args, old, new) in [
         (json!({"xpath": "/a", "attribute": "port", "value": "81"}), "80", "81"),
         (json!({"xpath": "/a[@of='shop]>']/b", "value": "2"}), "&t; &amp; 1", "2"),
-        (json!({"xpath": "/a[b='my shop]> \u{e9} & 1']/c[.='xshop]>']", "attribute": "k", "value": "1"}), "<c>", "<c k=\"1\">"),
+        (
+            json!({"xpath": "/a[b='my shop]> \u{e9} & 1']/c[.='xshop]>']", "attribute": "k", "value": "1"}),
+            "<c>",
+            "<c k=\"1\">",
+        ),
     ] {
         assert_eq!(after(text, args.clone()).0, text.replace(old, new), "{args}");
     }
@@ -185,7 +253,9 @@ fn refuses_what_is_wrong() {
     bench.write("f", BEERS);
     bench.write("bad", "<a><b></a>");
     bench.write("entity", "<!DOCTYPE a [<!ENTITY e 'x'>]><a>&f;</a>");
-    let more: String = (1..30).map(|n| format!("<!ENTITY e{n} '{}'>", format!("&e{};", n - 1).repeat(9))).collect();
+    let more: String = (1..30)
+        .map(|n| format!("<!ENTITY e{n} '{}'>", format!("&e{};", n - 1).repeat(9)))
+        .collect();
     bench.write("growing", format!("<!DOCTYPE a [<!ENTITY e0 'x'>{more}]><a>&e29;</a>"));
     bench.write("rings", "<!DOCTYPE a [<!ENTITY e '<i>&e;</i>'>]><a>&e;</a>");
     bench.write("circle", "<!DOCTYPE a [<!ENTITY e '&f;'><!ENTITY f '&e;'>]><a>&e;</a>");
@@ -195,15 +265,36 @@ fn refuses_what_is_wrong() {
             "Syntax error in xpath expression: /business/rating[ (Invalid expression)",
         ),
         (json!({"path": "/scratch/f", "xpath": "//x:y"}), "Undefined namespace prefix x"),
-        (json!({"path": "/scratch/f", "xpath": "//none", "value": "x"}), "Can't process Xpath //none in order to spawn nodes!"),
+        (
+            json!({"path": "/scratch/f", "xpath": "//none", "value": "x"}),
+            "Can't process Xpath //none in order to spawn nodes!",
+        ),
         (json!({"path": "/scratch/f", "xpath": "/other/none"}), "Can't process Xpath /other/none"),
-        (json!({"path": "/scratch/f", "xpath": "/business", "state": "absent"}), "Couldn't delete xpath target: /business"),
-        (json!({"path": "/scratch/f", "xpath": "//none", "content": "text"}), "does not reference a node!"),
-        (json!({"path": "/scratch/f", "xpath": "//@type", "value": "x"}), "does not reference a node!"),
+        (
+            json!({"path": "/scratch/f", "xpath": "/business", "state": "absent"}),
+            "Couldn't delete xpath target: /business",
+        ),
+        (
+            json!({"path": "/scratch/f", "xpath": "//none", "content": "text"}),
+            "does not reference a node!",
+        ),
+        (
+            json!({"path": "/scratch/f", "xpath": "//@type", "value": "x"}),
+            "does not reference a node!",
+        ),
         (json!({"path": "/scratch/f"}), "Don't know what to do"),
-        (json!({"path": "/scratch/f", "xpath": "//beers", "add_children": [{"a": 1, "b": 2}]}), "hashes with one key"),
-        (json!({"path": "/scratch/f", "xpath": "//beers", "add_children": ["a b"]}), "Invalid name 'a b'"),
-        (json!({"path": "/scratch/f", "xpath": "//a", "value": "1", "count": true}), "mutually exclusive"),
+        (
+            json!({"path": "/scratch/f", "xpath": "//beers", "add_children": [{"a": 1, "b": 2}]}),
+            "hashes with one key",
+        ),
+        (
+            json!({"path": "/scratch/f", "xpath": "//beers", "add_children": ["a b"]}),
+            "Invalid name 'a b'",
+        ),
+        (
+            json!({"path": "/scratch/f", "xpath": "//a", "value": "1", "count": true}),
+            "mutually exclusive",
+        ),
         (json!({"path": "/scratch/f", "xpath": "$x"}), "variable"),
         (json!({"path": "/scratch/f", "value": "1"}), "required by 'value': xpath"),
         (json!({"path": "/scratch/none", "xpath": "/a"}), "does not exist"),
@@ -218,9 +309,17 @@ fn refuses_what_is_wrong() {
     }
     let deep = format!("{}{}", "<a>".repeat(5000), "</a>".repeat(5000));
     bench.write("deep", deep);
-    assert!(bench.failure(&MODULE, json!({"path": "/scratch/deep", "xpath": "/a"})).contains("Excessive depth"));
+    assert!(
+        bench
+            .failure(&MODULE, json!({"path": "/scratch/deep", "xpath": "/a"}))
+            .contains("Excessive depth")
+    );
     let deep = format!("{}1{}", "(".repeat(5000), ")".repeat(5000));
-    assert!(bench.failure(&MODULE, json!({"path": "/scratch/f", "xpath": deep})).contains("nested too deep"));
+    assert!(
+        bench
+            .failure(&MODULE, json!({"path": "/scratch/f", "xpath": deep}))
+            .contains("nested too deep")
+    );
 }
 
 #[test]
@@ -228,7 +327,8 @@ fn changes_where_a_link_leads_and_keeps_the_old() {
     let mut bench = Bench::new();
     bench.write("f", "<?xml version='1.0' encoding='ISO-8859-1'?><a>1</a>");
     std::os::unix::fs::symlink("f", bench.path("l")).unwrap();
-    let (outcome, _) = bench.apply(&MODULE, json!({"path": "/scratch/l", "xpath": "/a", "value": "é", "backup": true}));
+    let (outcome, _) = bench
+        .apply(&MODULE, json!({"path": "/scratch/l", "xpath": "/a", "value": "é", "backup": true}));
     assert_eq!(bench.read("f").unwrap(), format!("{HEAD}<a>é</a>"));
     assert!(bench.path("l").is_symlink());
     assert!(returned(&outcome, "backup_file").contains("/f."));
@@ -305,7 +405,8 @@ fn whatever_is_given_comes_to_an_end() {
         for text in [text, chance.text(&markup, 12)] {
             if let Ok(tree) = Tree::parse(&text, Reading::default()) {
                 let written = tree.write(false);
-                let again = Tree::parse(&written, Reading::default()).unwrap_or_else(|why| panic!("{why}: {text:?} {written:?}"));
+                let again = Tree::parse(&written, Reading::default())
+                    .unwrap_or_else(|why| panic!("{why}: {text:?} {written:?}"));
                 assert_eq!(again.write(false), written, "{text:?}");
             }
         }

@@ -41,7 +41,10 @@ fn lists_split_at_commas_come_together_again() {
     let found = specs(&args(json!({"name": "django>1.11.0,<1.12.0,bottle>0.10"})));
     let written: Vec<&str> = found.iter().map(|s| s.written.as_str()).collect();
     assert_eq!(written, ["django>1.11.0,<1.12.0", "bottle>0.10"]);
-    assert_eq!(specs(&args(json!({"name": "bottle", "version": "0.11"})))[0].written, "bottle==0.11");
+    assert_eq!(
+        specs(&args(json!({"name": "bottle", "version": "0.11"})))[0].written,
+        "bottle==0.11"
+    );
 }
 
 #[test]
@@ -56,7 +59,10 @@ fn commands() {
         "pip3 install --break-system-packages -i https://x a==1"
     );
     assert_eq!(line(json!({"name": "a==1", "state": "absent"})), "pip3 uninstall -y a");
-    assert_eq!(line(json!({"name": ["./a", "./b"], "editable": true, "extra_args": "-q"})), "pip3 install -q -e ./a -e ./b");
+    assert_eq!(
+        line(json!({"name": ["./a", "./b"], "editable": true, "extra_args": "-q"})),
+        "pip3 install -q -e ./a -e ./b"
+    );
     assert_eq!(
         line(json!({"requirements": "r.txt", "state": "latest", "umask": "0022"})),
         "sh -c 'umask 0022 && exec pip3 install -U -r r.txt'"
@@ -65,7 +71,9 @@ fn commands() {
 
 #[test]
 fn newer_versions_are_looked_for_where_packages_come_from() {
-    let extra = ["--user", "--no-index", "-f", "/wheels", "--index-url=https://x", "--timeout", "3"].map(String::from);
+    let extra =
+        ["--user", "--no-index", "-f", "/wheels", "--index-url=https://x", "--timeout", "3"]
+            .map(String::from);
     assert_eq!(sources(&extra), ["--no-index", "-f", "/wheels", "--index-url=https://x"]);
 }
 
@@ -85,7 +93,9 @@ fn refuses_as_documented() {
 #[test]
 fn a_relative_virtualenv_is_in_chdir() {
     for (virtualenv, expected) in [("venv", "/srv/app/venv"), ("/opt/venv", "/opt/venv")] {
-        let resolved = with_virtualenv_in_chdir(&args(json!({"name": "a", "virtualenv": virtualenv, "chdir": "/srv/app"})));
+        let resolved = with_virtualenv_in_chdir(&args(
+            json!({"name": "a", "virtualenv": virtualenv, "chdir": "/srv/app"}),
+        ));
         assert_eq!(resolved.virtualenv, Some(expected.into()));
     }
 }

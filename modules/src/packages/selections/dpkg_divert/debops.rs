@@ -42,9 +42,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let ending = if args.package == "LOCAL" { "dpkg-divert" } else { "distrib" };
     let divert = args.divert.clone().unwrap_or_else(|| PathBuf::from(format!("{path}.{ending}")));
     if let Some(there) = &there {
-        let elsewhere = there.divert != divert.display().to_string() && (args.state == State::Present || args.divert.is_some());
+        let elsewhere = there.divert != divert.display().to_string()
+            && (args.state == State::Present || args.divert.is_some());
         if !args.force && (there.holder != args.package || elsewhere) {
-            let failure = Failure::new(format!("{path} is diverted to {} by {} already", there.divert, there.holder));
+            let failure = Failure::new(format!(
+                "{path} is diverted to {} by {} already",
+                there.divert, there.holder
+            ));
             return Err(failure.hint("`force: true` does it all the same").into());
         }
     }
@@ -54,7 +58,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         _ => (args.path.clone(), divert.clone()),
     };
     let exists = |path: &Path, host: &mut Host| host.files().stat(path).map(|stat| stat.is_some());
-    let deletes = args.delete && args.state == State::Absent && there.is_some() && exists(&from, host)?;
+    let deletes =
+        args.delete && args.state == State::Absent && there.is_some() && exists(&from, host)?;
     let given = super::Args {
         path: args.path.clone(),
         state: args.state,
@@ -103,12 +108,16 @@ esac
             });
             assert_eq!(changes[2], 0, "it is done once");
             assert_eq!(changes[0], changes[1], "the plan is what happens");
-            let content = ["conf", "conf.dpkg-divert"].map(|name| bench.read(name).unwrap_or_default());
+            let content =
+                ["conf", "conf.dpkg-divert"].map(|name| bench.read(name).unwrap_or_default());
             (changes[0], content)
         };
         assert_eq!(run(json!({})), (1, [String::new(), "the package's".into()]));
         std::fs::write(&file, "my own").unwrap();
-        assert_eq!(run(json!({"state": "absent", "delete": true})), (1, ["the package's".into(), String::new()]));
+        assert_eq!(
+            run(json!({"state": "absent", "delete": true})),
+            (1, ["the package's".into(), String::new()])
+        );
         assert_eq!(
             run(json!({"state": "absent", "delete": true})),
             (0, ["the package's".into(), String::new()]),

@@ -11,15 +11,18 @@ const DELAY: Duration = Duration::from_millis(100);
 const BITS_PER_SECOND: f64 = 10e6;
 
 /// Each playbook's only task, and the goal for MiB transferred to the host.
-const TASKS: [(&str, &str, Option<Goal>); 2] =
-    [("a module of the core agent", "stat: {path: /srv}", Some(Goal::AtMost(2.0))), ("any other module", "find: {paths: /srv}", None)];
+const TASKS: [(&str, &str, Option<Goal>); 2] = [
+    ("a module of the core agent", "stat: {path: /srv}", Some(Goal::AtMost(2.0))),
+    ("any other module", "find: {paths: /srv}", None),
+];
 
 /// Gathers facts and runs one task, each time on a host that does not have the agent yet.
 pub(crate) fn measure(rounds: usize) -> Result<Vec<Row>, Failure> {
     let hosts = Hosts::start(1)?;
     let home = hosts.folder().join("home");
     let inventory = delayed(&hosts, DELAY, Some(BITS_PER_SECOND), &home)?.display().to_string();
-    let received = || hosts.sh(0, "cat /sys/class/net/host0/statistics/rx_bytes").trim().parse::<f64>();
+    let received =
+        || hosts.sh(0, "cat /sys/class/net/host0/statistics/rx_bytes").trim().parse::<f64>();
     let mut rows = Vec::new();
     for (what, task, goal) in TASKS {
         std::fs::write(home.join("site.yaml"), format!("- hosts: all\n  tasks:\n    - {task}\n"))?;
@@ -38,7 +41,12 @@ pub(crate) fn measure(rounds: usize) -> Result<Vec<Row>, Failure> {
             times.push(seconds);
             sizes.push((received()? - before) / f64::from(1 << 20));
         }
-        rows.push(Row::new(what).figure("arrives", median(sizes), "MiB", goal).figure("takes", median(times), "s", None));
+        rows.push(Row::new(what).figure("arrives", median(sizes), "MiB", goal).figure(
+            "takes",
+            median(times),
+            "s",
+            None,
+        ));
     }
     Ok(rows)
 }

@@ -21,15 +21,24 @@ use tests::program::{built, repository};
 /// command starts, and only then does sshd accept input, so sending input early gains nothing. Each
 /// step that needs results from its own or another host adds one, and so does recording the outcome
 /// of the run on all hosts.
-const RUNS: [(&str, Option<f64>); 4] =
-    [("first apply", Some(26.0)), ("again, connecting", Some(15.0)), (CONNECTED, Some(10.0)), ("again, by mitogen", None)];
+const RUNS: [(&str, Option<f64>); 4] = [
+    ("first apply", Some(26.0)),
+    ("again, connecting", Some(15.0)),
+    (CONNECTED, Some(10.0)),
+    ("again, by mitogen", None),
+];
 const CONNECTED: &str = "again, connected";
 
 /// The goal for Mitogen's round trips, relative to engine's with open connections.
 const MITOGEN_ROUND_TRIP_RATIO: Goal = Goal::AtLeast(3.0);
 
 /// Applies the standard tasks over a link with this delay and over one without.
-pub(crate) fn measure(count: usize, delay: Duration, rounds: usize, programs: &Path) -> Result<Vec<Row>, Failure> {
+pub(crate) fn measure(
+    count: usize,
+    delay: Duration,
+    rounds: usize,
+    programs: &Path,
+) -> Result<Vec<Row>, Failure> {
     let hosts = Hosts::start_with(count, &["python3", "python3-apt"])?;
     let strategies = mitogen(programs)?;
     let mut times: [[Vec<f64>; RUNS.len()]; 2] = Default::default();
@@ -43,18 +52,31 @@ pub(crate) fn measure(count: usize, delay: Duration, rounds: usize, programs: &P
                     // Remove the control sockets to force new connections.
                     let _ = std::fs::remove_dir_all(home.join(".cache/engine/ssh"));
                 }
-                let mut command = Command::new(if most.is_some() { built("engine") } else { programs.join("ansible-playbook") });
+                let mut command = Command::new(if most.is_some() {
+                    built("engine")
+                } else {
+                    programs.join("ansible-playbook")
+                });
                 match most {
                     Some(_) => _ = command.args(["apply", "--yes"]),
-                    None => _ = command.env("ANSIBLE_PYTHON_INTERPRETER", "/usr/bin/python3").envs(strategies.iter().cloned()),
+                    None => {
+                        _ = command
+                            .env("ANSIBLE_PYTHON_INTERPRETER", "/usr/bin/python3")
+                            .envs(strategies.iter().cloned())
+                    }
                 }
-                command.arg("-i").arg(&inventory).arg("site.yaml").current_dir(repository().join("tests/benchmark"));
+                command
+                    .arg("-i")
+                    .arg(&inventory)
+                    .arg("site.yaml")
+                    .current_dir(repository().join("tests/benchmark"));
                 command.env("HOME", &home).env_remove("XDG_RUNTIME_DIR").stdin(Stdio::null());
                 let started = Instant::now();
                 let output = command.output()?;
                 let seconds = started.elapsed().as_secs_f64();
                 if !output.status.success() {
-                    let said = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
+                    let said = String::from_utf8_lossy(&output.stdout).into_owned()
+                        + &String::from_utf8_lossy(&output.stderr);
                     return Err(format!("{name} failed:\n{said}").into());
                 }
                 note(&format!("{} ms", delay.as_millis()), name, seconds);
@@ -69,19 +91,33 @@ pub(crate) fn measure(count: usize, delay: Duration, rounds: usize, programs: &P
         let row = Row::new(*name).figure("no delay", near[run], "s", None);
         let row = row.figure(format!("{} ms", delay.as_millis()), far[run], "s", None);
         let row = row.figure("round trips", trips(run), "", most.map(Goal::AtMost));
-        if most.is_some() { row } else { row.figure("of engine's", trips(run) / connected, "x", Some(MITOGEN_ROUND_TRIP_RATIO)) }
+        if most.is_some() {
+            row
+        } else {
+            row.figure("of engine's", trips(run) / connected, "x", Some(MITOGEN_ROUND_TRIP_RATIO))
+        }
     };
     Ok(RUNS.iter().enumerate().map(row).collect())
 }
 
 /// Creates `home` and writes an inventory there that reaches the hosts over a link with this delay
 /// and `rate` in bits per second.
-pub(super) fn delayed(hosts: &Hosts, delay: Duration, rate: Option<f64>, home: &Path) -> Result<PathBuf, Failure> {
+pub(super) fn delayed(
+    hosts: &Hosts,
+    delay: Duration,
+    rate: Option<f64>,
+    home: &Path,
+) -> Result<PathBuf, Failure> {
     std::fs::create_dir_all(home)?;
     let rate = rate.map(|rate| format!(" {rate}")).unwrap_or_default();
-    let relay = format!("{} relay %h %p {}{rate}", std::env::current_exe()?.display(), delay.as_micros() / 2);
+    let relay = format!(
+        "{} relay %h %p {}{rate}",
+        std::env::current_exe()?.display(),
+        delay.as_micros() / 2
+    );
     let known = format!("-o UserKnownHostsFile={}", hosts.known_hosts().display());
-    let text = hosts.inventory("root").replace(&known, &format!("'{known} -o \"ProxyCommand={relay}\"'"));
+    let text =
+        hosts.inventory("root").replace(&known, &format!("'{known} -o \"ProxyCommand={relay}\"'"));
     let inventory = home.join("inventory.yaml");
     std::fs::write(&inventory, text)?;
     Ok(inventory)
@@ -89,7 +125,12 @@ pub(super) fn delayed(hosts: &Hosts, delay: Duration, rate: Option<f64>, home: &
 
 /// Relays an ssh connection, delaying each chunk by `hold` in both directions. `rate` is in bits
 /// per second.
-pub(crate) fn relay(host: &str, port: u16, hold: Duration, rate: Option<f64>) -> Result<bool, Failure> {
+pub(crate) fn relay(
+    host: &str,
+    port: u16,
+    hold: Duration,
+    rate: Option<f64>,
+) -> Result<bool, Failure> {
     let far = TcpStream::connect((host, port))?;
     far.set_nodelay(true)?;
     let (from, to) = (far.try_clone()?, far.try_clone()?);
@@ -100,13 +141,21 @@ pub(crate) fn relay(host: &str, port: u16, hold: Duration, rate: Option<f64>) ->
     Ok(true)
 }
 
-fn forward_delayed(mut from: impl Read + Send + 'static, mut to: impl Write, hold: Duration, rate: Option<f64>) {
+fn forward_delayed(
+    mut from: impl Read + Send + 'static,
+    mut to: impl Write,
+    hold: Duration,
+    rate: Option<f64>,
+) {
     let (pieces, held) = channel::<(Instant, Vec<u8>)>();
     thread::spawn(move || {
         let (mut buffer, mut free) = (vec![0; 64 << 10], Instant::now());
         while let Ok(length @ 1..) = from.read(&mut buffer) {
             // The link transmits one chunk at a time.
-            free = free.max(Instant::now()) + rate.map_or(Duration::ZERO, |rate| Duration::from_secs_f64(length as f64 * 8.0 / rate));
+            free = free.max(Instant::now())
+                + rate.map_or(Duration::ZERO, |rate| {
+                    Duration::from_secs_f64(length as f64 * 8.0 / rate)
+                });
             if pieces.send((free + hold, buffer[..length].to_vec())).is_err() {
                 return;
             }

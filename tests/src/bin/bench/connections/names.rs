@@ -30,19 +30,35 @@ pub(crate) fn measure(count: usize, names: usize, rounds: usize) -> Result<Vec<R
     let tasks = "    - file: {path: /srv, state: directory}\n    - copy: {content: \"1\\n\", dest: /srv/one}\n    - ping:\n";
     std::fs::write(&playbook, format!("- hosts: all\n  gather_facts: false\n  tasks:\n{tasks}"))?;
     // Install the agent and the file first, so that only the cost of subsequent plans is measured.
-    run(Command::new(built("engine")).args(["apply", "--yes", "-i"]).arg(hosts.folder().join("inventory.yaml")).arg(&playbook), &home)?;
+    run(
+        Command::new(built("engine"))
+            .args(["apply", "--yes", "-i"])
+            .arg(hosts.folder().join("inventory.yaml"))
+            .arg(&playbook),
+        &home,
+    )?;
     let config = hosts.ssh_config();
-    let line =
-        format!("seq {names} | xargs -P {FORKS} -I N sh -c 'ssh -F {} -o ControlPath=none node-$((N % {count})) true'", config.display());
+    let line = format!(
+        "seq {names} | xargs -P {FORKS} -I N sh -c 'ssh -F {} -o ControlPath=none node-$((N % {count})) true'",
+        config.display()
+    );
     let [mut ssh, mut own, mut memory] = [const { Vec::new() }; 3];
     for _ in 0..rounds {
         ssh.push(run(Command::new("sh").args(["-c", &line]), &home)?.0);
         // Remove the control sockets to force new connections.
         let _ = std::fs::remove_dir_all(home.join(".cache/engine/ssh"));
         let mut plan = Command::new("/usr/bin/time");
-        plan.args(["-f", "%M KiB at most"]).arg(built("engine")).args(["plan", "--forks", &FORKS.to_string(), "-i"]);
+        plan.args(["-f", "%M KiB at most"]).arg(built("engine")).args([
+            "plan",
+            "--forks",
+            &FORKS.to_string(),
+            "-i",
+        ]);
         let (seconds, said) = run(plan.arg(&inventory).arg(&playbook), &home)?;
-        let used = said.lines().find_map(|line| line.strip_suffix(" KiB at most")).and_then(|kib| kib.trim().parse::<f64>().ok());
+        let used = said
+            .lines()
+            .find_map(|line| line.strip_suffix(" KiB at most"))
+            .and_then(|kib| kib.trim().parse::<f64>().ok());
         own.push(seconds);
         memory.push(used.ok_or("`time` tells no memory")? / 1024.0);
     }
@@ -58,13 +74,23 @@ pub(crate) fn measure(count: usize, names: usize, rounds: usize) -> Result<Vec<R
         Row::new(format!("plan for {names} names"))
             .figure("time", own, "s", None)
             .figure("of ssh", own / ssh, "x", Some(MAX_TIME_RATIO))
-            .figure("memory", memory, "MiB", Some(Goal::AtMost(MEMORY_BUDGET_MIB.0 + MEMORY_BUDGET_MIB.1 * names as f64))),
+            .figure(
+                "memory",
+                memory,
+                "MiB",
+                Some(Goal::AtMost(MEMORY_BUDGET_MIB.0 + MEMORY_BUDGET_MIB.1 * names as f64)),
+            ),
     ])
 }
 
 /// Returns the controller's CPU seconds for a plan over ssh, and for a plan through a worker on a
 /// bus.
-fn work(hosts: &Hosts, home: &Path, inventory: &Path, playbook: &Path) -> Result<(f64, f64), Failure> {
+fn work(
+    hosts: &Hosts,
+    home: &Path,
+    inventory: &Path,
+    playbook: &Path,
+) -> Result<(f64, f64), Failure> {
     let bus = Bus::at("127.0.0.1", 1).ok_or("there is no NATS server")?;
     bus.introduce(&["desk"], &["worker"]);
     let _worker = bus.work("worker", &["worker"]);
@@ -74,7 +100,14 @@ fn work(hosts: &Hosts, home: &Path, inventory: &Path, playbook: &Path) -> Result
         let _ = std::fs::remove_dir_all(home.join(".cache/engine/ssh"));
         let before = hosts.worked_outside();
         let mut plan = hosts.counted(&built("engine").display().to_string());
-        run(plan.args(["plan", "--forks", &FORKS.to_string()]).args(way).arg("-i").arg(inventory).arg(playbook), &home)?;
+        run(
+            plan.args(["plan", "--forks", &FORKS.to_string()])
+                .args(way)
+                .arg("-i")
+                .arg(inventory)
+                .arg(playbook),
+            &home,
+        )?;
         taken.push((hosts.worked_outside() - before).as_secs_f64());
     }
     Ok((taken[0], taken[1]))
@@ -85,7 +118,11 @@ fn aliases(hosts: &Hosts, names: usize) -> String {
     let own = hosts.inventory("root");
     let mut text = own.split_inclusive("  hosts:\n").next().unwrap_or_default().to_owned();
     for name in 0..names {
-        let _ = writeln!(text, "    name-{name}: {{ansible_host: {}}}", hosts.address(name % hosts.count()));
+        let _ = writeln!(
+            text,
+            "    name-{name}: {{ansible_host: {}}}",
+            hosts.address(name % hosts.count())
+        );
     }
     text
 }
@@ -93,8 +130,10 @@ fn aliases(hosts: &Hosts, names: usize) -> String {
 /// Runs a command and returns its duration in seconds and its output.
 fn run(command: &mut Command, home: &Path) -> Result<(f64, String), Failure> {
     let start = Instant::now();
-    let output = command.env("HOME", home).env_remove("XDG_RUNTIME_DIR").stdin(Stdio::null()).output()?;
-    let said = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
+    let output =
+        command.env("HOME", home).env_remove("XDG_RUNTIME_DIR").stdin(Stdio::null()).output()?;
+    let said = String::from_utf8_lossy(&output.stdout).into_owned()
+        + &String::from_utf8_lossy(&output.stderr);
     match output.status.success() {
         true => Ok((start.elapsed().as_secs_f64(), said)),
         false => Err(format!("{command:?} failed:\n{said}").into()),

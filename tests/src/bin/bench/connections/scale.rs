@@ -65,7 +65,10 @@ pub(crate) fn playbook(folder: &Path) -> std::io::Result<()> {
         let _ = writeln!(text, "    - name: Task {number}\n      {kind}");
     }
     fs::write(folder.join("site.yaml"), text)?;
-    fs::write(folder.join("service.j2"), "[service]\nregion = {{ region }}\n{% for server in ntp %}\nntp = {{ server }}\n{% endfor %}\n")
+    fs::write(
+        folder.join("service.j2"),
+        "[service]\nregion = {{ region }}\n{% for server in ntp %}\nntp = {{ server }}\n{% endfor %}\n",
+    )
 }
 
 /// Runs a plan and returns its duration in seconds and its peak memory in KiB.
@@ -74,7 +77,11 @@ pub(crate) fn plan(engine: &Path, folder: &Path) -> Result<(f64, f64), Failure> 
     let mut command = Command::new("/usr/bin/time");
     command.args(["-f", "%M", "-o"]).arg(&said).arg(engine);
     command.args(["plan", "-c", "socket", "-i", "hosts.yaml", "site.yaml", "-e"]);
-    command.arg(format!("ansible_host={}/fleet", folder.display())).current_dir(folder).env("HOME", folder).stdin(Stdio::null());
+    command
+        .arg(format!("ansible_host={}/fleet", folder.display()))
+        .current_dir(folder)
+        .env("HOME", folder)
+        .stdin(Stdio::null());
     let started = Instant::now();
     let output = command.output()?;
     let seconds = started.elapsed().as_secs_f64();

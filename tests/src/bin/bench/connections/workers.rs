@@ -42,7 +42,11 @@ impl SimulatedHosts {
     /// Starts the hosts behind the worker with this home directory.
     fn new(home: &Path) -> Result<SimulatedHosts, Failure> {
         let socket = home.join(logins::MASTER);
-        let line = Command::new(std::env::current_exe()?).args(["fleet", "--logins"]).arg(&socket).stdin(Stdio::null()).spawn();
+        let line = Command::new(std::env::current_exe()?)
+            .args(["fleet", "--logins"])
+            .arg(&socket)
+            .stdin(Stdio::null())
+            .spawn();
         let answering = SimulatedHosts(line?);
         soon(|| socket.exists().then_some(())).ok_or("hosts that only answer do not begin to")?;
         Ok(answering)
@@ -77,10 +81,15 @@ fn applies(rounds: usize) -> Result<Row, Failure> {
     let mut taken = [const { Vec::new() }; 2];
     // The first round opens the connections.
     for round in 0..=rounds {
-        for (way, (name, args)) in [("ssh", &[][..]), ("the bus", &["--bus", &url])].into_iter().enumerate() {
+        for (way, (name, args)) in
+            [("ssh", &[][..]), ("the bus", &["--bus", &url])].into_iter().enumerate()
+        {
             let port = format!("port={}", 8000 + 2 * round + way);
             let mut line = Command::new(built("engine"));
-            line.args(["apply", "--yes", "-i"]).arg(&inventory).args(["site.yaml", "-e", &port]).args(args);
+            line.args(["apply", "--yes", "-i"])
+                .arg(&inventory)
+                .args(["site.yaml", "-e", &port])
+                .args(args);
             let begun = Instant::now();
             run(line.current_dir(repository().join("tests/benchmark")), &bus)?;
             if round > 0 {
@@ -90,7 +99,12 @@ fn applies(rounds: usize) -> Result<Row, Failure> {
         }
     }
     let [ssh, over] = taken.map(median);
-    let row = Row::new("twenty tasks on four hosts").figure("by ssh", ssh, "s", None).figure("over the bus", over, "s", None);
+    let row = Row::new("twenty tasks on four hosts").figure("by ssh", ssh, "s", None).figure(
+        "over the bus",
+        over,
+        "s",
+        None,
+    );
     Ok(row.figure("of ssh", over / ssh, "x", Some(MAX_RATIO_TO_SSH)))
 }
 
@@ -99,7 +113,9 @@ fn fleets(hosts: usize, workers: usize) -> Result<Vec<Row>, Failure> {
     let bus = Bus::at("127.0.0.1", 1).ok_or("there is no NATS server")?;
     let ssh = logins::program(&bus.path(""))?;
     drop(start(&bus, workers));
-    let _answering = (0..workers).map(|number| SimulatedHosts::new(&bus.path(&name(number)))).collect::<Result<Vec<_>, _>>()?;
+    let _answering = (0..workers)
+        .map(|number| SimulatedHosts::new(&bus.path(&name(number))))
+        .collect::<Result<Vec<_>, _>>()?;
     let desk = bus.path("desk");
     let (mut rows, mut first) = (Vec::new(), None);
     // A one-host run gives the fixed cost, which is subtracted from the others.
@@ -115,7 +131,8 @@ fn fleets(hosts: usize, workers: usize) -> Result<Vec<Row>, Failure> {
             least = worked;
             continue;
         }
-        let (seconds, each) = (begun.elapsed().as_secs_f64(), (worked - least) * 1000.0 / count as f64);
+        let (seconds, each) =
+            (begun.elapsed().as_secs_f64(), (worked - least) * 1000.0 / count as f64);
         note(&format!("a plan for {count} hosts"), "engine", seconds);
         let growth = each / *first.get_or_insert(each);
         rows.push(
@@ -137,7 +154,13 @@ fn plan(desk: &Path, ssh: &Path, bus: &Bus) -> Result<(f64, f64), Failure> {
     line.args(["plan", "--bus", &bus.url(), "-i", "hosts.yaml", "site.yaml", "-e"]);
     run(line.arg(format!("ansible_ssh_executable={}", ssh.display())).current_dir(desk), bus)?;
     let said = std::fs::read_to_string(said)?;
-    let figures: Vec<f64> = said.lines().last().unwrap_or_default().split(' ').filter_map(|word| word.parse().ok()).collect();
+    let figures: Vec<f64> = said
+        .lines()
+        .last()
+        .unwrap_or_default()
+        .split(' ')
+        .filter_map(|word| word.parse().ok())
+        .collect();
     match figures[..] {
         [user, system, memory] => Ok((user + system, memory)),
         _ => Err(format!("`time` says {said}").into()),
@@ -146,12 +169,19 @@ fn plan(desk: &Path, ssh: &Path, bus: &Bus) -> Result<(f64, f64), Failure> {
 
 /// Runs a command in the controller's environment.
 fn run(line: &mut Command, bus: &Bus) -> Result<(), Failure> {
-    let output =
-        line.env("HOME", bus.path("desk")).env_remove("XDG_RUNTIME_DIR").env_remove("XDG_CONFIG_HOME").stdin(Stdio::null()).output()?;
+    let output = line
+        .env("HOME", bus.path("desk"))
+        .env_remove("XDG_RUNTIME_DIR")
+        .env_remove("XDG_CONFIG_HOME")
+        .stdin(Stdio::null())
+        .output()?;
     match output.status.success() {
         true => Ok(()),
-        false => {
-            Err(format!("{line:?} failed:\n{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr)).into())
-        }
+        false => Err(format!(
+            "{line:?} failed:\n{}{}",
+            String::from_utf8_lossy(&output.stdout),
+            String::from_utf8_lossy(&output.stderr)
+        )
+        .into()),
     }
 }

@@ -34,7 +34,10 @@ pub(crate) fn program(folder: &Path) -> io::Result<PathBuf> {
     let program = folder.join("ssh");
     // It is called with `-M -N -f -S SOCKET` to connect, and with `-S SOCKET -O exit` to
     // disconnect.
-    fs::write(&program, format!("#!/bin/sh\n[ \"$1\" != -M ] || exec ln -s \"$HOME/{MASTER}\" \"$5\"\n"))?;
+    fs::write(
+        &program,
+        format!("#!/bin/sh\n[ \"$1\" != -M ] || exec ln -s \"$HOME/{MASTER}\" \"$5\"\n"),
+    )?;
     fs::set_permissions(&program, fs::Permissions::from_mode(0o755))?;
     Ok(program)
 }
@@ -49,16 +52,24 @@ async fn master(mut client: UnixStream) -> io::Result<()> {
         let length = client.read_u32().await?;
         let mut packet = vec![0; length as usize];
         client.read_exact(&mut packet).await?;
-        let number = |at: usize| packet.get(at..at + 4).and_then(|part| part.try_into().ok()).map_or(0, u32::from_be_bytes);
+        let number = |at: usize| {
+            packet
+                .get(at..at + 4)
+                .and_then(|part| part.try_into().ok())
+                .map_or(0, u32::from_be_bytes)
+        };
         match number(0) {
             HELLO => send_packet(&mut client, &[HELLO, VERSION]).await?,
-            ALIVE_CHECK => send_packet(&mut client, &[ALIVE, number(4), std::process::id()]).await?,
+            ALIVE_CHECK => {
+                send_packet(&mut client, &[ALIVE, number(4), std::process::id()]).await?
+            }
             NEW_SESSION => {
                 let (input, output) = (receive_fd(&client).await?, receive_fd(&client).await?);
                 // The third descriptor is stderr, which is unused.
                 drop(receive_fd(&client).await?);
                 send_packet(&mut client, &[SESSION_OPENED, number(4), 0]).await?;
-                let (input, mut output) = (pipe::Receiver::from_owned_fd(input)?, pipe::Sender::from_owned_fd(output)?);
+                let (input, mut output) =
+                    (pipe::Receiver::from_owned_fd(input)?, pipe::Sender::from_owned_fd(output)?);
                 output.write_all(STARTED.as_bytes()).await?;
                 // The session ends when the client disconnects.
                 let _ = host(input, output).await;
@@ -71,7 +82,8 @@ async fn master(mut client: UnixStream) -> io::Result<()> {
 
 async fn send_packet(client: &mut UnixStream, numbers: &[u32]) -> io::Result<()> {
     let length = (numbers.len() * 4) as u32;
-    let packet: Vec<u8> = [&[length], numbers].concat().iter().flat_map(|number| number.to_be_bytes()).collect();
+    let packet: Vec<u8> =
+        [&[length], numbers].concat().iter().flat_map(|number| number.to_be_bytes()).collect();
     client.write_all(&packet).await
 }
 

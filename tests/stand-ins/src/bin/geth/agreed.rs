@@ -65,7 +65,12 @@ impl Agreed {
             let id = u16::try_from(index + 1).map_err(|_| "too many enodes".to_owned())?;
             Ok((id, Member { enode: text.parse()?, learner: false }))
         };
-        let first = Block { hash: genesis.to_owned(), parent: format!("0x{}", "0".repeat(64)), transactions: Vec::new(), time: 0 };
+        let first = Block {
+            hash: genesis.to_owned(),
+            parent: format!("0x{}", "0".repeat(64)),
+            transactions: Vec::new(),
+            time: 0,
+        };
         let members = initial.iter().enumerate().map(member).collect::<Result<_, String>>()?;
         Ok(Agreed { members, removed: BTreeSet::new(), blocks: vec![first] })
     }
@@ -77,20 +82,31 @@ impl Agreed {
                 let new: Enode = enode.parse()?;
                 for (id, member) in &self.members {
                     if member.enode.id == new.id {
-                        return Err(format!("node with this enode has already been added to the cluster: {id}"));
+                        return Err(format!(
+                            "node with this enode has already been added to the cluster: {id}"
+                        ));
                     }
-                    if member.enode.host == new.host && (member.enode.raft_port == new.raft_port || member.enode.port == new.port) {
+                    if member.enode.host == new.host
+                        && (member.enode.raft_port == new.raft_port
+                            || member.enode.port == new.port)
+                    {
                         return Err(format!("the address of {id} is the same: remove it first"));
                     }
                 }
                 let highest = self.members.keys().chain(&self.removed).max().copied().unwrap_or(0);
                 Ok(Change::Add { raft_id: highest + 1, enode, learner })
             }
-            Change::Promote { raft_id } if !self.members.get(&raft_id).is_some_and(|m| m.learner) => {
+            Change::Promote { raft_id }
+                if !self.members.get(&raft_id).is_some_and(|m| m.learner) =>
+            {
                 Err(format!("{raft_id} is no learner of the cluster"))
             }
-            Change::Remove { raft_id } if !self.members.contains_key(&raft_id) => Err(format!("{raft_id} is not in the cluster")),
-            Change::Remove { raft_id } if self.voters() == [raft_id] => Err(format!("{raft_id} is the last one")),
+            Change::Remove { raft_id } if !self.members.contains_key(&raft_id) => {
+                Err(format!("{raft_id} is not in the cluster"))
+            }
+            Change::Remove { raft_id } if self.voters() == [raft_id] => {
+                Err(format!("{raft_id} is the last one"))
+            }
             change => Ok(change),
         }
     }
@@ -102,7 +118,12 @@ impl Agreed {
             Change::Block { transactions, time } => {
                 let parent = self.head().hash.clone();
                 let hash = keccak(&json!([parent, transactions, time]).to_string());
-                self.blocks.push(Block { hash, parent, transactions: transactions.clone(), time: *time });
+                self.blocks.push(Block {
+                    hash,
+                    parent,
+                    transactions: transactions.clone(),
+                    time: *time,
+                });
             }
             Change::Add { raft_id, enode, learner } => {
                 if let Ok(enode) = enode.parse() {
@@ -139,7 +160,8 @@ impl Agreed {
 
     /// Returns a receipt that names the block containing a transaction.
     pub(crate) fn receipt(&self, transaction: &str) -> Value {
-        let found = self.blocks.iter().position(|b| b.transactions.iter().any(|t| t == transaction));
+        let found =
+            self.blocks.iter().position(|b| b.transactions.iter().any(|t| t == transaction));
         found.map_or(
             Value::Null,
             |number| json!({"transactionHash": transaction, "blockNumber": format!("0x{number:x}"), "blockHash": self.blocks[number].hash}),
@@ -152,7 +174,10 @@ mod tests {
     use super::*;
 
     fn enode(n: u8) -> String {
-        format!("enode://{}@10.0.0.{n}:21000?discport=0&raftport=50400", format!("{n:02x}").repeat(64))
+        format!(
+            "enode://{}@10.0.0.{n}:21000?discport=0&raftport=50400",
+            format!("{n:02x}").repeat(64)
+        )
     }
 
     fn add(n: u8) -> Change {
@@ -164,7 +189,10 @@ mod tests {
         let mut agreed = Agreed::new(&[enode(1), enode(2)], "0x0").unwrap();
         for (n, expected) in [(3, 3), (4, 4), (3, 5)] {
             let change = agreed.checked(add(n)).unwrap();
-            assert!(matches!(&change, Change::Add { raft_id, .. } if *raft_id == expected), "{change:?}");
+            assert!(
+                matches!(&change, Change::Add { raft_id, .. } if *raft_id == expected),
+                "{change:?}"
+            );
             agreed.apply(&change);
             assert_eq!(agreed.voters(), [1, 2]);
             agreed.apply(&Change::Remove { raft_id: expected });
@@ -178,7 +206,10 @@ mod tests {
         let said = |change| agreed.checked(change).unwrap_err();
         assert_eq!(said(add(1)), "node with this enode has already been added to the cluster: 1");
         let there = enode(2).replace("10.0.0.2", "10.0.0.1");
-        assert_eq!(said(Change::Add { raft_id: 0, enode: there, learner: false }), "the address of 1 is the same: remove it first");
+        assert_eq!(
+            said(Change::Add { raft_id: 0, enode: there, learner: false }),
+            "the address of 1 is the same: remove it first"
+        );
         assert_eq!(said(Change::Promote { raft_id: 1 }), "1 is no learner of the cluster");
         assert_eq!(said(Change::Remove { raft_id: 7 }), "7 is not in the cluster");
         assert_eq!(said(Change::Remove { raft_id: 1 }), "1 is the last one");
@@ -191,6 +222,9 @@ mod tests {
         agreed.apply(&Change::Block { transactions: vec!["0x2".into()], time: 6 });
         assert_eq!(agreed.block(2)["parentHash"], agreed.block(1)["hash"]);
         assert_eq!(agreed.block(1)["parentHash"], "0xab");
-        assert_eq!((agreed.receipt("0x2")["blockNumber"].as_str(), agreed.receipt("0x3")), (Some("0x2"), Value::Null));
+        assert_eq!(
+            (agreed.receipt("0x2")["blockNumber"].as_str(), agreed.receipt("0x3")),
+            (Some("0x2"), Value::Null)
+        );
     }
 }

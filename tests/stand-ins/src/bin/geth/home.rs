@@ -52,7 +52,12 @@ pub(crate) fn write(path: &Path, text: &str) -> Result<(), Error> {
     let new = path.with_extension("new");
     let write = || {
         std::fs::create_dir_all(path.parent().unwrap_or(Path::new("/")))?;
-        let mut file = std::fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&new)?;
+        let mut file = std::fs::OpenOptions::new()
+            .write(true)
+            .create(true)
+            .truncate(true)
+            .mode(0o600)
+            .open(&new)?;
         file.write_all(text.as_bytes())?;
         file.sync_data()?;
         std::fs::rename(&new, path)
@@ -62,14 +67,20 @@ pub(crate) fn write(path: &Path, text: &str) -> Result<(), Error> {
 
 /// Writes the genesis block. Fails if the chain already has a different one.
 pub(crate) fn init(datadir: &Path, genesis: &Path) -> Result<String, Error> {
-    let text = read(genesis)?.ok_or_else(|| Error::Words(format!("there is no {}", genesis.display())))?;
+    let text =
+        read(genesis)?.ok_or_else(|| Error::Words(format!("there is no {}", genesis.display())))?;
     let document: Value = parse(genesis, &text)?;
     if !document["config"]["chainId"].is_u64() || !document["alloc"].is_object() {
-        return Err(Error::Words(format!("{}: a genesis has config.chainId and alloc", genesis.display())));
+        return Err(Error::Words(format!(
+            "{}: a genesis has config.chainId and alloc",
+            genesis.display()
+        )));
     }
     let new = keccak(&document.to_string());
     match self::genesis(datadir) {
-        Ok(have) if have != new => Err(Error::Words(format!("database contains incompatible genesis (have {have}, new {new})"))),
+        Ok(have) if have != new => Err(Error::Words(format!(
+            "database contains incompatible genesis (have {have}, new {new})"
+        ))),
         Ok(_) => Ok(new),
         Err(_) => write(&datadir.join(GENESIS), &document.to_string()).map(|()| new),
     }
@@ -78,14 +89,16 @@ pub(crate) fn init(datadir: &Path, genesis: &Path) -> Result<String, Error> {
 /// Returns the hash of the genesis block.
 pub(crate) fn genesis(datadir: &Path) -> Result<String, Error> {
     let text = read(&datadir.join(GENESIS))?;
-    text.map(|text| keccak(&text)).ok_or_else(|| Error::Words(format!("{}: run init first", datadir.display())))
+    text.map(|text| keccak(&text))
+        .ok_or_else(|| Error::Words(format!("{}: run init first", datadir.display())))
 }
 
 /// Returns the node's key, generating it if it is missing, as geth does.
 pub(crate) fn key(datadir: &Path) -> Result<Key, Error> {
     let path = datadir.join("nodekey");
     if let Some(text) = read(&path)? {
-        return Key::parse(&text).ok_or_else(|| Error::Words(format!("{}: not a key", path.display())));
+        return Key::parse(&text)
+            .ok_or_else(|| Error::Words(format!("{}: not a key", path.display())));
     }
     let key = Key::generate().map_err(io(&path))?;
     write(&path, &key.private()).map(|()| key)
@@ -94,7 +107,8 @@ pub(crate) fn key(datadir: &Path) -> Result<Key, Error> {
 /// Returns the node list in file order.
 pub(crate) fn static_nodes(datadir: &Path) -> Result<Vec<String>, Error> {
     let path = datadir.join("static-nodes.json");
-    let text = read(&path)?.ok_or_else(|| Error::Words(format!("there is no {}", path.display())))?;
+    let text =
+        read(&path)?.ok_or_else(|| Error::Words(format!("there is no {}", path.display())))?;
     parse(&path, &text)
 }
 
@@ -124,8 +138,15 @@ impl Ledger {
     }
 
     /// Writes the entries starting at index `from`, replacing any that were there.
-    pub(crate) fn write_from(&self, log: &[Entry], from: usize, replaces: bool) -> Result<(), Error> {
-        let lines = |entries: &[Entry]| entries.iter().map(|e| format!("{}\n", serde_json::json!(e))).collect::<String>();
+    pub(crate) fn write_from(
+        &self,
+        log: &[Entry],
+        from: usize,
+        replaces: bool,
+    ) -> Result<(), Error> {
+        let lines = |entries: &[Entry]| {
+            entries.iter().map(|e| format!("{}\n", serde_json::json!(e))).collect::<String>()
+        };
         if replaces || !self.log.exists() {
             return write(&self.log, &lines(log));
         }

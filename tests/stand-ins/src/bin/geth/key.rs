@@ -11,7 +11,10 @@ use std::str::FromStr;
 pub(crate) struct Key(SigningKey);
 
 fn unhex(text: &str) -> Option<Vec<u8>> {
-    let pairs = text.as_bytes().chunks(2).map(|pair| std::str::from_utf8(pair).ok().filter(|p| p.len() == 2));
+    let pairs = text
+        .as_bytes()
+        .chunks(2)
+        .map(|pair| std::str::from_utf8(pair).ok().filter(|p| p.len() == 2));
     pairs.map(|pair| u8::from_str_radix(pair?, 16).ok()).collect()
 }
 
@@ -68,7 +71,11 @@ pub(crate) struct Enode {
 
 impl Display for Enode {
     fn fmt(&self, f: &mut Formatter<'_>) -> std::fmt::Result {
-        write!(f, "enode://{}@{}:{}?discport=0&raftport={}", self.id, self.host, self.port, self.raft_port)
+        write!(
+            f,
+            "enode://{}@{}:{}?discport=0&raftport={}",
+            self.id, self.host, self.port, self.raft_port
+        )
     }
 }
 
@@ -89,7 +96,8 @@ impl FromStr for Enode {
                 raft_port: raft_port.parse().ok()?,
             })
         };
-        parsed().ok_or_else(|| format!("`{text}` is not enode://ID@HOST:PORT?discport=0&raftport=PORT"))
+        parsed()
+            .ok_or_else(|| format!("`{text}` is not enode://ID@HOST:PORT?discport=0&raftport=PORT"))
     }
 }
 
@@ -103,7 +111,10 @@ mod tests {
         let again = Key::parse(&format!("{}\n", key.private())).unwrap();
         assert_eq!((key.id(), key.id().len()), (again.id(), 128));
         assert!(is_signed(&key.id(), "hello", &again.sign("hello")));
-        assert!(!is_signed(&key.id(), "hello", &key.sign("other")) && !is_signed(&key.id(), "hello", &other.sign("hello")));
+        assert!(
+            !is_signed(&key.id(), "hello", &key.sign("other"))
+                && !is_signed(&key.id(), "hello", &other.sign("hello"))
+        );
         assert!(!is_signed("04", "hello", "zz") && Key::parse("12").is_none());
     }
 
@@ -111,7 +122,12 @@ mod tests {
     fn enodes_are_parsed_whole() {
         let text = format!("enode://{}@10.0.0.1:21000?discport=0&raftport=50400", "ab".repeat(64));
         assert_eq!(text.parse::<Enode>().unwrap().to_string(), text);
-        for bad in ["", "enode://ab@10.0.0.1:21000?raftport=1", text.split('?').next().unwrap(), &text.replace("50400", "x")] {
+        for bad in [
+            "",
+            "enode://ab@10.0.0.1:21000?raftport=1",
+            text.split('?').next().unwrap(),
+            &text.replace("50400", "x"),
+        ] {
             assert!(bad.parse::<Enode>().is_err(), "{bad}");
         }
     }

@@ -91,9 +91,8 @@ enum Command {
 fn main() -> ExitCode {
     let cli = Cli::parse();
     let result = match &cli.command {
-        Some(Command::Init { genesis }) => {
-            home::init(&cli.datadir, genesis).map(|hash| println!("Successfully wrote genesis state, hash {hash}"))
-        }
+        Some(Command::Init { genesis }) => home::init(&cli.datadir, genesis)
+            .map(|hash| println!("Successfully wrote genesis state, hash {hash}")),
         None => node::run(&cli.datadir, &cli.options),
     };
     match result {

@@ -51,23 +51,42 @@ pub(crate) fn run(datadir: &Path, options: &Options) -> Result<(), Error> {
     if !options.raft {
         return Err(Error::Words("this stand-in knows no other consensus than --raft".into()));
     }
-    let (genesis, key, list) = (home::genesis(datadir)?, home::key(datadir)?, home::static_nodes(datadir)?);
-    let enodes = list.iter().map(|text| text.parse::<Enode>()).collect::<Result<Vec<_>, _>>().map_err(Error::Words)?;
+    let (genesis, key, list) =
+        (home::genesis(datadir)?, home::key(datadir)?, home::static_nodes(datadir)?);
+    let enodes = list
+        .iter()
+        .map(|text| text.parse::<Enode>())
+        .collect::<Result<Vec<_>, _>>()
+        .map_err(Error::Words)?;
     let own = enodes.into_iter().find(|e| e.id == key.id());
-    let enode = own.ok_or_else(|| Error::Words("failed to find the own enode in static-nodes.json".into()))?;
+    let enode = own
+        .ok_or_else(|| Error::Words("failed to find the own enode in static-nodes.json".into()))?;
     if (enode.port, enode.raft_port) != (options.port, options.raftport) {
-        return Err(Error::Words("the ports are not those of the own enode in static-nodes.json".into()));
+        return Err(Error::Words(
+            "the ports are not those of the own enode in static-nodes.json".into(),
+        ));
     }
     let block_time = Duration::from_millis(options.raftblocktime);
-    let start = Start { enode: enode.clone(), genesis: genesis.clone(), list, joins: options.raftjoinexisting, block_time };
+    let start = Start {
+        enode: enode.clone(),
+        genesis: genesis.clone(),
+        list,
+        joins: options.raftjoinexisting,
+        block_time,
+    };
     let raft = Arc::new(Raft::open(start, Ledger::new(datadir)).map_err(Error::Words)?);
     let links = Arc::new(Links::new(Own { key, genesis }));
     let node = Arc::new(Node { enode, raft: Arc::clone(&raft), links: Arc::clone(&links) });
-    let (p2p, wire) = (listen(&format!("0.0.0.0:{}", options.port))?, listen(&format!("0.0.0.0:{}", options.raftport))?);
+    let (p2p, wire) = (
+        listen(&format!("0.0.0.0:{}", options.port))?,
+        listen(&format!("0.0.0.0:{}", options.raftport))?,
+    );
     if options.http {
         let service = listen(&format!("{}:{}", options.http_addr, options.http_port))?;
         let node = Arc::clone(&node);
-        thread::spawn(move || stand_ins::http::serve(&service, move |request| rpc::answer(&node, request)));
+        thread::spawn(move || {
+            stand_ins::http::serve(&service, move |request| rpc::answer(&node, request))
+        });
     }
     thread::spawn(move || links.accept(&p2p));
     thread::spawn(move || node.keep_linked());
@@ -88,7 +107,9 @@ impl Node {
                     let node = Arc::clone(self);
                     thread::spawn(move || {
                         let address = format!("{}:{}", member.enode.host, member.enode.port);
-                        node.links.keep_dialing(&address, &member.enode.id, || node.raft.now().agreed.members.contains_key(&id));
+                        node.links.keep_dialing(&address, &member.enode.id, || {
+                            node.raft.now().agreed.members.contains_key(&id)
+                        });
                     });
                 }
             }

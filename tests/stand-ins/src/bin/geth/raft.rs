@@ -86,7 +86,8 @@ fn initial_state(start: &Start) -> Result<State, String> {
     if let Some(raft_id) = start.joins {
         return Ok(State { raft_id, ..State::default() });
     }
-    let enodes = start.list.iter().map(|text| text.parse::<Enode>()).collect::<Result<Vec<_>, _>>()?;
+    let enodes =
+        start.list.iter().map(|text| text.parse::<Enode>()).collect::<Result<Vec<_>, _>>()?;
     let place = enodes.iter().position(|e| e.id == start.enode.id);
     let place = place.ok_or("failed to find the own enode in static-nodes.json; a node that joins needs --raftjoinexisting")?;
     let raft_id = u16::try_from(place + 1).map_err(|_| "too many enodes")?;
@@ -98,7 +99,10 @@ impl Raft {
         let words = |e: crate::Error| e.to_string();
         let (state, log) = match ledger.read().map_err(words)? {
             Some((state, _)) if start.joins.is_some_and(|id| id != state.raft_id) => {
-                return Err(format!("this node is {} already: --raftjoinexisting names another id", state.raft_id));
+                return Err(format!(
+                    "this node is {} already: --raftjoinexisting names another id",
+                    state.raft_id
+                ));
             }
             Some(kept) => kept,
             None => (initial_state(&start)?, Vec::new()),
@@ -107,7 +111,10 @@ impl Raft {
         let mut agreed = Agreed::new(&state.initial, &start.genesis)?;
         log.iter().take(state.commit).for_each(|entry| agreed.apply(&entry.change));
         if agreed.removed.contains(&state.raft_id) {
-            return Err(format!("raft id {} was removed from the cluster; ids are never used again", state.raft_id));
+            return Err(format!(
+                "raft id {} was removed from the cluster; ids are never used again",
+                state.raft_id
+            ));
         }
         let now = Now {
             agreed,
@@ -126,7 +133,14 @@ impl Raft {
             state,
         };
         let id = now.state.raft_id;
-        Ok(Raft { id, genesis: start.genesis, enode: start.enode, block_time: start.block_time, ledger, now: Mutex::new(now) })
+        Ok(Raft {
+            id,
+            genesis: start.genesis,
+            enode: start.enode,
+            block_time: start.block_time,
+            ledger,
+            now: Mutex::new(now),
+        })
     }
 
     pub(crate) fn now(&self) -> MutexGuard<'_, Now> {
@@ -141,7 +155,9 @@ impl Raft {
             thread::sleep(TICK);
             let mut now = self.now();
             if now.state.initial.is_empty() && began.elapsed() > JOIN_TIMEOUT {
-                exit_with_error("no member of a cluster called: was this node added by raft_addPeer, and is its id right?");
+                exit_with_error(
+                    "no member of a cluster called: was this node added by raft_addPeer, and is its id right?",
+                );
             }
             if now.role == Role::Leader {
                 self.lead(&mut now);
@@ -166,11 +182,13 @@ impl Raft {
     fn start_election(self: &Arc<Self>, now: &mut Now) {
         now.state.term += 1;
         now.state.voted = Some(self.id);
-        (now.role, now.leader, now.heard, now.patience) = (Role::Candidate, None, Instant::now(), patience());
+        (now.role, now.leader, now.heard, now.patience) =
+            (Role::Candidate, None, Instant::now(), patience());
         self.save(now);
         let (term, last) = (now.state.term, now.log.len());
         let last_term = now.log.last().map_or(0, |e| e.term);
-        let message = Message::Vote { cluster: self.cluster(now), term, from: self.id, last, last_term };
+        let message =
+            Message::Vote { cluster: self.cluster(now), term, from: self.id, last, last_term };
         let votes = Arc::new(Mutex::new(BTreeSet::from([self.id])));
         self.count(now, term, &votes);
         for id in now.agreed.voters().into_iter().filter(|id| *id != self.id) {
@@ -239,8 +257,10 @@ impl Raft {
     fn confirm(&self, now: &mut Now) {
         let voters = now.agreed.voters();
         let own = now.log.len();
-        let mut has: Vec<usize> =
-            voters.iter().map(|id| if *id == self.id { own } else { now.has.get(id).copied().unwrap_or(0) }).collect();
+        let mut has: Vec<usize> = voters
+            .iter()
+            .map(|id| if *id == self.id { own } else { now.has.get(id).copied().unwrap_or(0) })
+            .collect();
         has.sort_unstable();
         let by_majority = has[(has.len() - 1) / 2];
         if by_majority > now.state.commit && now.log[by_majority - 1].term == now.state.term {
@@ -276,7 +296,10 @@ impl Raft {
 
     fn lead(self: &Arc<Self>, now: &mut Now) {
         let voters = now.agreed.voters();
-        let near = |id: &&u16| **id == self.id || now.answered.get(*id).is_some_and(|at| at.elapsed() < ELECTION_TIMEOUT * 2);
+        let near = |id: &&u16| {
+            **id == self.id
+                || now.answered.get(*id).is_some_and(|at| at.elapsed() < ELECTION_TIMEOUT * 2)
+        };
         if voters.iter().filter(near).count() * 2 <= voters.len() {
             println!("{} reaches no majority", self.id);
             (now.heard, now.patience) = (Instant::now(), patience());
@@ -290,7 +313,8 @@ impl Raft {
         }
         now.leaving.retain(|_, (_, since)| since.elapsed() < Duration::from_secs(3));
         let members = now.agreed.members.iter().map(|(id, m)| (*id, m.enode.clone()));
-        let all: Vec<(u16, Enode)> = members.chain(now.leaving.iter().map(|(id, (e, _))| (*id, e.clone()))).collect();
+        let all: Vec<(u16, Enode)> =
+            members.chain(now.leaving.iter().map(|(id, (e, _))| (*id, e.clone()))).collect();
         for (id, enode) in all {
             if id != self.id && now.busy.insert(id) {
                 self.send_entries(now, id, enode);
@@ -303,7 +327,16 @@ impl Raft {
         let entries = now.log[before..].iter().take(MAX_BATCH_ENTRIES).cloned().collect();
         let before_term = if before == 0 { 0 } else { now.log[before - 1].term };
         let (term, commit) = (now.state.term, now.state.commit);
-        let message = Message::Append { cluster: self.cluster(now), term, from: self.id, to: id, before, before_term, entries, commit };
+        let message = Message::Append {
+            cluster: self.cluster(now),
+            term,
+            from: self.id,
+            to: id,
+            before,
+            before_term,
+            entries,
+            commit,
+        };
         let raft = Arc::clone(self);
         thread::spawn(move || {
             let answer = wire::ask(&enode, &message);
@@ -324,12 +357,17 @@ impl Raft {
 
     /// Forwards pending transactions to the leader.
     fn forward_transactions(self: &Arc<Self>, now: &mut Now) {
-        let leader = now.leader.filter(|id| *id != self.id).and_then(|id| now.agreed.members.get(&id));
-        let Some(enode) = leader.map(|m| m.enode.clone()).filter(|_| !now.pool.is_empty()) else { return };
+        let leader =
+            now.leader.filter(|id| *id != self.id).and_then(|id| now.agreed.members.get(&id));
+        let Some(enode) = leader.map(|m| m.enode.clone()).filter(|_| !now.pool.is_empty()) else {
+            return;
+        };
         let transactions = std::mem::take(&mut now.pool);
         let raft = Arc::clone(self);
         thread::spawn(move || {
-            if wire::ask(&enode, &Message::Pool { transactions: transactions.clone() }).is_none_or(|answer| !answer.agrees) {
+            if wire::ask(&enode, &Message::Pool { transactions: transactions.clone() })
+                .is_none_or(|answer| !answer.agrees)
+            {
                 raft.now().pool.extend(transactions);
             }
         });
@@ -343,7 +381,8 @@ impl Raft {
             if id == self.id { None } else { now.agreed.members.get(&id).map(|m| m.enode.clone()) }
         };
         let Some(enode) = leader else { return self.settle(change) };
-        let answer = wire::ask(&enode, &Message::Propose { change }).ok_or("the leader does not answer")?;
+        let answer =
+            wire::ask(&enode, &Message::Propose { change }).ok_or("the leader does not answer")?;
         answer.refused.map_or(Ok(answer.raft_id), Err)
     }
 
@@ -351,11 +390,16 @@ impl Raft {
         let (index, term, id) = {
             let mut now = self.now();
             let open = &now.log[now.state.commit..];
-            if now.role != Role::Leader || open.iter().any(|e| !matches!(e.change, Change::Block { .. })) {
+            if now.role != Role::Leader
+                || open.iter().any(|e| !matches!(e.change, Change::Block { .. }))
+            {
                 return Err("another change is under way: try again".into());
             }
             let change = now.agreed.checked(change)?;
-            let (Change::Add { raft_id, .. } | Change::Promote { raft_id } | Change::Remove { raft_id }) = change else {
+            let (Change::Add { raft_id, .. }
+            | Change::Promote { raft_id }
+            | Change::Remove { raft_id }) = change
+            else {
                 return Err("this is no change of members".into());
             };
             self.append(&mut now, change);
@@ -383,15 +427,19 @@ impl Raft {
         }
         let mut now = self.now();
         let result = match message {
-            Message::Vote { cluster, term, from, last, last_term } => {
-                self.accepts(&mut now, &cluster, from).map(|()| self.vote(&mut now, term, from, (last_term, last)))
-            }
+            Message::Vote { cluster, term, from, last, last_term } => self
+                .accepts(&mut now, &cluster, from)
+                .map(|()| self.vote(&mut now, term, from, (last_term, last))),
             Message::Append { cluster, term, from, to, before, before_term, entries, commit } => {
                 if to == self.id {
-                    self.accepts(&mut now, &cluster, from)
-                        .map(|()| self.take(&mut now, (term, from), (before, before_term), entries, commit))
+                    self.accepts(&mut now, &cluster, from).map(|()| {
+                        self.take(&mut now, (term, from), (before, before_term), entries, commit)
+                    })
                 } else {
-                    exit_with_error(&format!("the cluster added this node as {to}, but it was started as {}", self.id))
+                    exit_with_error(&format!(
+                        "the cluster added this node as {to}, but it was started as {}",
+                        self.id
+                    ))
                 }
             }
             Message::Pool { transactions } => {
@@ -400,7 +448,8 @@ impl Raft {
             }
             Message::Propose { .. } => Ok(false),
         };
-        let (agrees, refused) = result.map_or_else(|why| (false, Some(why)), |agrees| (agrees, None));
+        let (agrees, refused) =
+            result.map_or_else(|why| (false, Some(why)), |agrees| (agrees, None));
         Answer { term: now.state.term, agrees, refused, has: now.log.len(), raft_id: 0 }
     }
 
@@ -414,16 +463,22 @@ impl Raft {
             now.state.initial.clone_from(&cluster.initial);
         }
         if cluster.initial != now.state.initial {
-            return Err(format!("the list of static-nodes.json, or its order, is another one on {}", self.id));
+            return Err(format!(
+                "the list of static-nodes.json, or its order, is another one on {}",
+                self.id
+            ));
         }
         if now.agreed.removed.contains(&from) {
-            return Err(format!("raft id {from} was removed from the cluster; ids are never used again"));
+            return Err(format!(
+                "raft id {from} was removed from the cluster; ids are never used again"
+            ));
         }
         Ok(())
     }
 
     fn vote(&self, now: &mut Now, term: u64, from: u16, theirs: (u64, usize)) -> bool {
-        let led = now.leader.is_some() && (now.role == Role::Leader || now.heard.elapsed() < ELECTION_TIMEOUT);
+        let led = now.leader.is_some()
+            && (now.role == Role::Leader || now.heard.elapsed() < ELECTION_TIMEOUT);
         if led || term < now.state.term {
             return false;
         }
@@ -439,7 +494,14 @@ impl Raft {
         false
     }
 
-    fn take(&self, now: &mut Now, leader: (u64, u16), before: (usize, u64), entries: Vec<Entry>, commit: usize) -> bool {
+    fn take(
+        &self,
+        now: &mut Now,
+        leader: (u64, u16),
+        before: (usize, u64),
+        entries: Vec<Entry>,
+        commit: usize,
+    ) -> bool {
         let ((term, from), (before, before_term)) = (leader, before);
         if term < now.state.term {
             return false;
@@ -454,7 +516,11 @@ impl Raft {
             self.replace(now, keep, Vec::new());
             return false;
         }
-        let known = entries.iter().zip(&now.log[before..]).take_while(|(new, old)| new.term == old.term).count();
+        let known = entries
+            .iter()
+            .zip(&now.log[before..])
+            .take_while(|(new, old)| new.term == old.term)
+            .count();
         if known < entries.len() {
             self.replace(now, before + known, entries.into_iter().skip(known).collect());
         }

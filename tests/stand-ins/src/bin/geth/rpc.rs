@@ -9,7 +9,10 @@ use stand_ins::http::Request;
 /// Handles one request.
 pub(crate) fn answer(node: &Node, request: &Request) -> (u16, Value) {
     let Ok(asked) = serde_json::from_slice::<Value>(&request.body) else {
-        return (200, json!({"jsonrpc": "2.0", "id": null, "error": {"code": -32700, "message": "parse error"}}));
+        return (
+            200,
+            json!({"jsonrpc": "2.0", "id": null, "error": {"code": -32700, "message": "parse error"}}),
+        );
     };
     let method = asked["method"].as_str().unwrap_or_default();
     let (key, value) = match call(node, method, &asked["params"]) {
@@ -21,7 +24,12 @@ pub(crate) fn answer(node: &Node, request: &Request) -> (u16, Value) {
 
 fn call(node: &Node, method: &str, params: &Value) -> Result<Value, String> {
     let text = || params[0].as_str().ok_or("the first parameter is a text");
-    let raft_id = || params[0].as_u64().and_then(|n| u16::try_from(n).ok()).ok_or("the first parameter is a raft id");
+    let raft_id = || {
+        params[0]
+            .as_u64()
+            .and_then(|n| u16::try_from(n).ok())
+            .ok_or("the first parameter is a raft id")
+    };
     let agreed = || node.raft.now().agreed.clone();
     match method {
         "raft_cluster" => Ok(cluster(node)),
@@ -29,17 +37,26 @@ fn call(node: &Node, method: &str, params: &Value) -> Result<Value, String> {
         "raft_leader" => {
             let now = node.raft.now();
             let leader = now.leader.and_then(|id| now.agreed.members.get(&id));
-            leader.map(|m| m.enode.id.clone().into()).ok_or_else(|| "no leader is currently elected".into())
+            leader
+                .map(|m| m.enode.id.clone().into())
+                .ok_or_else(|| "no leader is currently elected".into())
         }
         "raft_addPeer" | "raft_addLearner" => {
             let learner = method == "raft_addLearner";
-            change_membership(node, Change::Add { raft_id: 0, enode: text()?.to_owned(), learner }).map(Value::from)
+            change_membership(node, Change::Add { raft_id: 0, enode: text()?.to_owned(), learner })
+                .map(Value::from)
         }
-        "raft_promoteToPeer" => change_membership(node, Change::Promote { raft_id: raft_id()? }).map(|_| true.into()),
-        "raft_removePeer" => change_membership(node, Change::Remove { raft_id: raft_id()? }).map(|_| Value::Null),
-        "admin_nodeInfo" => Ok(json!({"id": node.enode.id, "enode": node.enode.to_string(), "ip": node.enode.host,
+        "raft_promoteToPeer" => {
+            change_membership(node, Change::Promote { raft_id: raft_id()? }).map(|_| true.into())
+        }
+        "raft_removePeer" => {
+            change_membership(node, Change::Remove { raft_id: raft_id()? }).map(|_| Value::Null)
+        }
+        "admin_nodeInfo" => {
+            Ok(json!({"id": node.enode.id, "enode": node.enode.to_string(), "ip": node.enode.host,
             "name": format!("Geth/stand-in/{}", env!("CARGO_PKG_VERSION")), "ports": {"discovery": 0, "listener": node.enode.port},
-            "protocols": {"eth": {"genesis": agreed().blocks[0].hash}}})),
+            "protocols": {"eth": {"genesis": agreed().blocks[0].hash}}}))
+        }
         "admin_peers" => Ok(node.links.connected().iter().map(|id| json!({"id": id})).collect()),
         "net_peerCount" => Ok(format!("0x{:x}", node.links.connected().len()).into()),
         "eth_blockNumber" => Ok(format!("0x{:x}", agreed().blocks.len() - 1).into()),
@@ -48,7 +65,9 @@ fn call(node: &Node, method: &str, params: &Value) -> Result<Value, String> {
             let number = match text()? {
                 "latest" => Some(agreed.blocks.len() - 1),
                 "earliest" => Some(0),
-                hex => hex.strip_prefix("0x").and_then(|digits| usize::from_str_radix(digits, 16).ok()),
+                hex => {
+                    hex.strip_prefix("0x").and_then(|digits| usize::from_str_radix(digits, 16).ok())
+                }
             };
             Ok(agreed.block(number.ok_or("the first parameter is a block's number")?))
         }
@@ -78,7 +97,9 @@ fn role(node: &Node, id: u16) -> &'static str {
     let now = node.raft.now();
     match now.agreed.members.get(&id) {
         Some(member) if member.learner => "learner",
-        Some(_) if now.leader == Some(id) && (id != node.raft.id || now.role == Role::Leader) => "minter",
+        Some(_) if now.leader == Some(id) && (id != node.raft.id || now.role == Role::Leader) => {
+            "minter"
+        }
         Some(_) if now.leader.is_some() => "verifier",
         _ => "",
     }

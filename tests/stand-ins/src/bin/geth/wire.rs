@@ -26,10 +26,29 @@ pub(crate) struct Cluster {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(tag = "ask", rename_all = "snake_case")]
 pub(crate) enum Message {
-    Vote { cluster: Cluster, term: u64, from: u16, last: usize, last_term: u64 },
-    Append { cluster: Cluster, term: u64, from: u16, to: u16, before: usize, before_term: u64, entries: Vec<Entry>, commit: usize },
-    Propose { change: Change },
-    Pool { transactions: Vec<String> },
+    Vote {
+        cluster: Cluster,
+        term: u64,
+        from: u16,
+        last: usize,
+        last_term: u64,
+    },
+    Append {
+        cluster: Cluster,
+        term: u64,
+        from: u16,
+        to: u16,
+        before: usize,
+        before_term: u64,
+        entries: Vec<Entry>,
+        commit: usize,
+    },
+    Propose {
+        change: Change,
+    },
+    Pool {
+        transactions: Vec<String>,
+    },
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]

@@ -59,7 +59,10 @@ impl Kind {
         match program.strip_prefix("juba")? {
             "visor" => Some(Kind::Visor),
             "" | "tus" => None,
-            rest => Some(rest.strip_suffix("_proxy").map_or_else(|| Kind::Server(rest.into()), |kind| Kind::Proxy(kind.into()))),
+            rest => Some(
+                rest.strip_suffix("_proxy")
+                    .map_or_else(|| Kind::Server(rest.into()), |kind| Kind::Proxy(kind.into())),
+            ),
         }
     }
 
@@ -89,7 +92,11 @@ enum Error {
     Arguments,
 }
 
-fn configuration(kind: &str, options: &Options, session: Option<&mut Session>) -> Result<Value, Error> {
+fn configuration(
+    kind: &str,
+    options: &Options,
+    session: Option<&mut Session>,
+) -> Result<Value, Error> {
     let (place, text) = match (session, &options.configpath) {
         (Some(session), _) if !options.name.is_empty() => {
             let path = format!("/jubatus/config/{kind}/{}", options.name);
@@ -112,7 +119,12 @@ fn send_identity(mut stream: TcpStream, who: &Value) -> std::io::Result<()> {
 }
 
 /// Forwards the response of one of the named cluster's servers, chosen round-robin.
-fn proxy_request(mut stream: TcpStream, kind: &Kind, session: &Mutex<Session>, turn: &AtomicUsize) -> Result<(), Error> {
+fn proxy_request(
+    mut stream: TcpStream,
+    kind: &Kind,
+    session: &Mutex<Session>,
+    turn: &AtomicUsize,
+) -> Result<(), Error> {
     let io = |e| Error::Io("the connection".into(), e);
     stream.set_read_timeout(Some(Duration::from_secs(5))).map_err(io)?;
     let mut name = String::new();
@@ -139,11 +151,13 @@ fn run(program: &str) -> Result<(), Error> {
     let options = Options::parse();
     let address = format!("{}:{}", options.listen_addr, options.rpc_port);
     let node = format!("{}_{}", options.listen_addr, options.rpc_port);
-    let mut session = if options.zookeeper.is_empty() { None } else { Some(Session::open(&options.zookeeper)?) };
+    let mut session =
+        if options.zookeeper.is_empty() { None } else { Some(Session::open(&options.zookeeper)?) };
     let mut who = json!({"program": program, "name": options.name, "node": node});
     if let Kind::Server(of) = &kind {
         who["method"] = configuration(of, &options, session.as_mut())?["method"].clone();
-        std::fs::create_dir_all(&options.datadir).map_err(|e| Error::Io(options.datadir.display().to_string(), e))?;
+        std::fs::create_dir_all(&options.datadir)
+            .map_err(|e| Error::Io(options.datadir.display().to_string(), e))?;
     }
     let listener = TcpListener::bind(&address).map_err(|e| Error::Io(address, e))?;
     if let Some(session) = &mut session {
@@ -157,7 +171,9 @@ fn run(program: &str) -> Result<(), Error> {
         for stream in listener.incoming().flatten() {
             // Only log errors, such as a client that disconnects early.
             let _ = match (&kind, &kept) {
-                (Kind::Proxy(_), Some(session)) => proxy_request(stream, &kind, session, &turn).map_err(|e| eprintln!("{e}")),
+                (Kind::Proxy(_), Some(session)) => {
+                    proxy_request(stream, &kind, session, &turn).map_err(|e| eprintln!("{e}"))
+                }
                 _ => send_identity(stream, &who).map_err(|e| eprintln!("{e}")),
             };
         }
@@ -192,6 +208,9 @@ mod tests {
         assert_eq!(Kind::of("jubaclassifier"), Some(Kind::Server("classifier".into())));
         assert_eq!(Kind::of("jubaclassifier_proxy"), Some(Kind::Proxy("classifier".into())));
         assert_eq!((Kind::of("jubatus"), Kind::of("geth")), (None, None));
-        assert_eq!(Kind::Server("classifier".into()).folder("demo"), "/jubatus/actors/classifier/demo/nodes");
+        assert_eq!(
+            Kind::Server("classifier".into()).folder("demo"),
+            "/jubatus/actors/classifier/demo/nodes"
+        );
     }
 }

@@ -62,10 +62,13 @@ impl Session {
 
     /// Returns the names of a node's children.
     pub(crate) fn children(&mut self, path: &str) -> Result<Vec<String>, Trouble> {
-        let Some(bytes) = self.ask(CHILDREN, &with_path(path, &[0]))? else { return Ok(Vec::new()) };
+        let Some(bytes) = self.ask(CHILDREN, &with_path(path, &[0]))? else {
+            return Ok(Vec::new());
+        };
         let mut fields = Fields(&bytes);
         let count = fields.int().ok_or(Trouble::Answer)?;
-        let names = (0..count).map(|_| fields.buffer().map(|name| String::from_utf8_lossy(&name).into_owned()));
+        let names = (0..count)
+            .map(|_| fields.buffer().map(|name| String::from_utf8_lossy(&name).into_owned()));
         names.collect::<Option<Vec<_>>>().ok_or(Trouble::Answer)
     }
 
@@ -85,7 +88,12 @@ impl Session {
     /// Creates a node. Returns `false` if it already exists.
     fn create(&mut self, path: &str, ephemeral: bool) -> Result<bool, Trouble> {
         let mut more = Record::default();
-        more.buffer(b"").int(1).int(31).buffer(b"world").buffer(b"anyone").int(i32::from(ephemeral));
+        more.buffer(b"")
+            .int(1)
+            .int(31)
+            .buffer(b"world")
+            .buffer(b"anyone")
+            .int(i32::from(ephemeral));
         match self.ask(CREATE, &with_path(path, &more.0)) {
             Err(Trouble::Refused(NODE_EXISTS)) => Ok(false),
             answer => answer.map(|_| true),
@@ -108,7 +116,10 @@ impl Session {
                 Ok((0, bytes)) => return Ok(Some(bytes)),
                 Ok((NO_NODE, _)) => return Ok(None),
                 Ok((code, _)) => return Err(Trouble::Refused(code)),
-                Err(_) => (self.stream, self.id, self.password) = attach(&self.servers, self.id, &self.password)?,
+                Err(_) => {
+                    (self.stream, self.id, self.password) =
+                        attach(&self.servers, self.id, &self.password)?
+                }
             }
         }
     }
@@ -152,12 +163,21 @@ fn attach(servers: &str, id: i64, password: &[u8]) -> Result<(TcpStream, i64, Ve
     }
 }
 
-fn greet(server: &str, id: i64, password: &[u8]) -> std::io::Result<(TcpStream, i32, i64, Vec<u8>)> {
+fn greet(
+    server: &str,
+    id: i64,
+    password: &[u8],
+) -> std::io::Result<(TcpStream, i32, i64, Vec<u8>)> {
     let address = server.to_socket_addrs()?.next().ok_or(std::io::ErrorKind::NotFound)?;
     let mut stream = TcpStream::connect_timeout(&address, Duration::from_secs(1))?;
     stream.set_read_timeout(Some(SESSION_TIMEOUT / 2))?;
     let mut hello = Record::default();
-    hello.int(0).long(0).int(SESSION_TIMEOUT.as_millis().try_into().unwrap_or(i32::MAX)).long(id).buffer(password);
+    hello
+        .int(0)
+        .long(0)
+        .int(SESSION_TIMEOUT.as_millis().try_into().unwrap_or(i32::MAX))
+        .long(id)
+        .buffer(password);
     send(&mut stream, &hello.0)?;
     let bytes = receive(&mut stream)?;
     let mut fields = Fields(&bytes);

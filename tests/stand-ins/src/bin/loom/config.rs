@@ -46,7 +46,9 @@ pub(crate) fn read(home: &Path) -> Result<Config, Error> {
 /// Extracts `HOST:PORT` from `tcp://HOST:PORT`.
 pub(crate) fn address(url: &str) -> Result<&str, Error> {
     let rest = url.strip_prefix("tcp://").unwrap_or(url);
-    let port = rest.rsplit_once(':').and_then(|(host, port)| port.parse::<u16>().ok().filter(|_| !host.is_empty()));
+    let port = rest
+        .rsplit_once(':')
+        .and_then(|(host, port)| port.parse::<u16>().ok().filter(|_| !host.is_empty()));
     port.map(|_| rest).ok_or_else(|| Error::Address(url.to_owned()))
 }
 
@@ -61,7 +63,10 @@ mod tests {
         let text = "QueryServerHost: tcp://0.0.0.0:10009\nTendermintLogLevel: debug\nDPOSVersion: 3\nP2PPort: 47000\n";
         std::fs::write(home.path().join("loom.yml"), text).unwrap();
         let config = read(home.path()).unwrap();
-        assert_eq!((config.query_server_host.as_str(), config.p2p_port), ("tcp://0.0.0.0:10009", 47000));
+        assert_eq!(
+            (config.query_server_host.as_str(), config.p2p_port),
+            ("tcp://0.0.0.0:10009", 47000)
+        );
         assert_eq!(config.rpc_proxy_port, 46658);
         std::fs::write(home.path().join("loom.yml"), "P2PPort: many\n").unwrap();
         assert!(matches!(read(home.path()), Err(Error::Yaml { .. })));

@@ -26,8 +26,11 @@ pub(crate) struct Genesis {
 
 fn write(path: PathBuf, mode: u32, content: &Value) -> Result<(), Error> {
     let text = format!("{content:#}\n");
-    let opened = std::fs::OpenOptions::new().write(true).create(true).truncate(true).mode(mode).open(&path);
-    opened.and_then(|mut f| std::io::Write::write_all(&mut f, text.as_bytes())).map_err(|cause| Error::Io { path, cause })
+    let opened =
+        std::fs::OpenOptions::new().write(true).create(true).truncate(true).mode(mode).open(&path);
+    opened
+        .and_then(|mut f| std::io::Write::write_all(&mut f, text.as_bytes()))
+        .map_err(|cause| Error::Io { path, cause })
 }
 
 fn read(path: PathBuf) -> Result<Value, Error> {
@@ -48,7 +51,8 @@ pub(crate) fn init(home: &Path, force: bool) -> Result<(), Error> {
         let path = home.join(folder);
         std::fs::create_dir_all(&path).map_err(|cause| Error::Io { path, cause })?;
     }
-    let generate = || Key::generate().map_err(|cause| Error::Io { path: "/dev/urandom".into(), cause });
+    let generate =
+        || Key::generate().map_err(|cause| Error::Io { path: "/dev/urandom".into(), cause });
     let (validator, node) = (generate()?, generate()?);
     write(home.join(VALIDATOR_KEY), 0o600, &validator_file(&validator))?;
     write(home.join(NODE_KEY), 0o600, &json!({"priv_key": node.private_json()}))?;
@@ -78,7 +82,8 @@ fn contract_genesis(validator: &Key) -> Value {
 pub(crate) fn node_key(home: &Path) -> Result<Key, Error> {
     let path = home.join(NODE_KEY);
     let file = read(path.clone())?;
-    Key::from_private_json(&file["priv_key"]).ok_or_else(|| Error::Content { path, cause: "it holds no Ed25519 key".into() })
+    Key::from_private_json(&file["priv_key"])
+        .ok_or_else(|| Error::Content { path, cause: "it holds no Ed25519 key".into() })
 }
 
 /// The public key of this node's validator, in base64.
@@ -93,15 +98,33 @@ pub(crate) fn validator_key(home: &Path) -> Result<String, Error> {
 pub(crate) fn genesis(home: &Path) -> Result<Genesis, Error> {
     let (chain, contracts) = (read(home.join(CHAIN))?, read(home.join(CONTRACTS))?);
     let own = validator_key(home)?;
-    let in_chain = validators(home.join(CHAIN), &chain["validators"], |v| v["pub_key"]["value"].as_str(), &own)?;
-    let dpos = contracts["contracts"].as_array().and_then(|all| all.iter().find(|c| c["name"] == "dpos")).unwrap_or(&Value::Null);
-    let in_contract = validators(home.join(CONTRACTS), &dpos["init"]["validators"], |v| v["pubKey"].as_str(), &own)?;
+    let in_chain = validators(
+        home.join(CHAIN),
+        &chain["validators"],
+        |v| v["pub_key"]["value"].as_str(),
+        &own,
+    )?;
+    let dpos = contracts["contracts"]
+        .as_array()
+        .and_then(|all| all.iter().find(|c| c["name"] == "dpos"))
+        .unwrap_or(&Value::Null);
+    let in_contract = validators(
+        home.join(CONTRACTS),
+        &dpos["init"]["validators"],
+        |v| v["pubKey"].as_str(),
+        &own,
+    )?;
     let digest = hex(&Sha256::digest(format!("{}\n{}", canonical(&chain), canonical(&contracts))));
     Ok(Genesis { validators: in_chain, contract_validators: in_contract, digest })
 }
 
 /// Counts the validators, which must be distinct and include this node's.
-fn validators(path: PathBuf, list: &Value, key: fn(&Value) -> Option<&str>, own: &str) -> Result<usize, Error> {
+fn validators(
+    path: PathBuf,
+    list: &Value,
+    key: fn(&Value) -> Option<&str>,
+    own: &str,
+) -> Result<usize, Error> {
     let keys: Option<Vec<&str>> = list.as_array().and_then(|all| all.iter().map(key).collect());
     let fail = |cause: String| Err(Error::Content { path, cause });
     let Some(keys) = keys else { return fail("its validators have no public keys".into()) };
@@ -121,11 +144,16 @@ fn validators(path: PathBuf, list: &Value, key: fn(&Value) -> Option<&str>, own:
 fn canonical(value: &Value) -> String {
     match value {
         Value::Object(map) => {
-            let mut rows: Vec<String> = map.iter().map(|(k, v)| format!("{}:{}", Value::from(k.as_str()), canonical(v))).collect();
+            let mut rows: Vec<String> = map
+                .iter()
+                .map(|(k, v)| format!("{}:{}", Value::from(k.as_str()), canonical(v)))
+                .collect();
             rows.sort();
             format!("{{{}}}", rows.join(","))
         }
-        Value::Array(list) => format!("[{}]", list.iter().map(canonical).collect::<Vec<_>>().join(",")),
+        Value::Array(list) => {
+            format!("[{}]", list.iter().map(canonical).collect::<Vec<_>>().join(","))
+        }
         other => other.to_string(),
     }
 }
@@ -171,7 +199,10 @@ mod tests {
 
     #[test]
     fn the_digest_ignores_spacing_and_key_order() {
-        assert_eq!(canonical(&json!({"a": 1, "b": [1, {"c": null}]})), r#"{"a":1,"b":[1,{"c":null}]}"#);
+        assert_eq!(
+            canonical(&json!({"a": 1, "b": [1, {"c": null}]})),
+            r#"{"a":1,"b":[1,{"c":null}]}"#
+        );
         let parsed: Value = serde_json::from_str(r#"{ "b": [1, {"c": null}], "a": 1 }"#).unwrap();
         assert_eq!(canonical(&parsed), r#"{"a":1,"b":[1,{"c":null}]}"#);
     }

@@ -19,8 +19,11 @@ fn answer(path: &str, node: &Node) -> Option<Value> {
     match path {
         "/status" => Some(status(node)),
         "/net_info" => {
-            let peers: Vec<Value> = node.connected().iter().map(|id| json!({"node_info": {"id": id}})).collect();
-            Some(json!({"jsonrpc": "2.0", "id": "", "result": {"listening": true, "n_peers": peers.len().to_string(), "peers": peers}}))
+            let peers: Vec<Value> =
+                node.connected().iter().map(|id| json!({"node_info": {"id": id}})).collect();
+            Some(
+                json!({"jsonrpc": "2.0", "id": "", "result": {"listening": true, "n_peers": peers.len().to_string(), "peers": peers}}),
+            )
         }
         "/health" => Some(json!({"jsonrpc": "2.0", "id": "", "result": {}})),
         _ => None,

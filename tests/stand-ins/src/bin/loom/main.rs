@@ -37,7 +37,12 @@ enum Error {
 
 /// The commands that Loom's guide uses.
 #[derive(Parser)]
-#[command(name = "loom", version, about = "A stand-in for Loom DAppChain's node", disable_help_subcommand = true)]
+#[command(
+    name = "loom",
+    version,
+    about = "A stand-in for Loom DAppChain's node",
+    disable_help_subcommand = true
+)]
 struct Cli {
     #[command(subcommand)]
     command: Command,
@@ -83,7 +88,9 @@ fn run(command: Command) -> Result<(), Error> {
             println!("{}", home::node_key(&home)?.id());
             Ok(())
         }
-        Command::Run { home, persistent_peers, peers } => peers::run(&home, &[persistent_peers, peers].concat()),
+        Command::Run { home, persistent_peers, peers } => {
+            peers::run(&home, &[persistent_peers, peers].concat())
+        }
         Command::Version => {
             println!("{}", env!("CARGO_PKG_VERSION"));
             Ok(())

@@ -45,15 +45,27 @@ fn listen(address: &str) -> Result<TcpListener, Error> {
 /// Runs until killed.
 pub(crate) fn run(folder: &Path, peers: &[String]) -> Result<(), Error> {
     let config = config::read(folder)?;
-    let peers = peers.iter().filter(|p| !p.is_empty()).map(|p| parse_peer(p)).collect::<Result<Vec<_>, _>>()?;
-    let node = Arc::new(Links::new(Validator { key: home::node_key(folder)?, genesis: home::genesis(folder)? }));
+    let peers = peers
+        .iter()
+        .filter(|p| !p.is_empty())
+        .map(|p| parse_peer(p))
+        .collect::<Result<Vec<_>, _>>()?;
+    let node = Arc::new(Links::new(Validator {
+        key: home::node_key(folder)?,
+        genesis: home::genesis(folder)?,
+    }));
     let p2p = listen(&format!("0.0.0.0:{}", config.p2p_port))?;
     let services = [
         listen(address(&config.query_server_host)?)?,
         listen(address(&config.rpc_listen_address)?)?,
         listen(&format!("0.0.0.0:{}", config.rpc_proxy_port))?,
     ];
-    println!("node {} with {} validators, {} peers", node.identity().key.id(), node.identity().genesis.validators, peers.len());
+    println!(
+        "node {} with {} validators, {} peers",
+        node.identity().key.id(),
+        node.identity().genesis.validators,
+        peers.len()
+    );
     for service in services {
         let node = Arc::clone(&node);
         thread::spawn(move || http::serve(&service, &node));
@@ -73,7 +85,8 @@ impl Identity for Validator {
 
     fn check(&self, proof: &Value, challenge: &str) -> Result<String, String> {
         let field = |name: &str| proof[name].as_str().unwrap_or_default();
-        let id = signer(field("key"), challenge.as_bytes(), field("signature")).ok_or("its signature is wrong")?;
+        let id = signer(field("key"), challenge.as_bytes(), field("signature"))
+            .ok_or("its signature is wrong")?;
         if field("genesis") != self.genesis.digest {
             return Err(format!("{id} has another genesis"));
         }
@@ -158,8 +171,14 @@ mod tests {
     fn a_replayed_signature_proves_nothing() {
         let (a, b) = (node("g"), node("g"));
         let proof = json!({"key": b.identity().key.public(), "signature": b.identity().key.sign(b"an older challenge"), "genesis": "g"});
-        assert_eq!(a.identity().check(&proof, "the challenge").unwrap_err(), "its signature is wrong");
-        assert_eq!(a.identity().check(&json!({}), "the challenge").unwrap_err(), "its signature is wrong");
+        assert_eq!(
+            a.identity().check(&proof, "the challenge").unwrap_err(),
+            "its signature is wrong"
+        );
+        assert_eq!(
+            a.identity().check(&json!({}), "the challenge").unwrap_err(),
+            "its signature is wrong"
+        );
         assert_ne!(id(&a), id(&b));
     }
 
@@ -168,7 +187,12 @@ mod tests {
         let id = "0123456789abcdef0123456789abcdef01234567";
         let peer = parse_peer(&format!("tcp://{id}@10.0.0.1:46656")).unwrap();
         assert_eq!(peer, Peer { id: id.into(), address: "10.0.0.1:46656".into() });
-        for bad in ["", "tcp://10.0.0.1:46656", "tcp://xyz@10.0.0.1:46656", &format!("tcp://{id}@10.0.0.1")] {
+        for bad in [
+            "",
+            "tcp://10.0.0.1:46656",
+            "tcp://xyz@10.0.0.1:46656",
+            &format!("tcp://{id}@10.0.0.1"),
+        ] {
             assert!(parse_peer(bad).is_err(), "{bad}");
         }
     }

@@ -20,10 +20,13 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("dict_kv", |v, c| Ok(Value::from(Map::from_iter([(c.needs(0, "key")?, v.clone())])))),
 ];
 
-pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[("items", |_, c| tuples(&c.value)), ("dictsort", |_, c| dictsort(c))];
+pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] =
+    &[("items", |_, c| tuples(&c.value)), ("dictsort", |_, c| dictsort(c))];
 
 fn map_of<'v>(value: &'v Value, filter: &str) -> Result<&'v Map, Error> {
-    value.as_map().ok_or_else(|| refuse(format!("{filter} requires a dictionary, got {} instead", value.python_type())))
+    value.as_map().ok_or_else(|| {
+        refuse(format!("{filter} requires a dictionary, got {} instead", value.python_type()))
+    })
 }
 
 /// Builds a dictionary from a list of pairs (`community.general.dict`).
@@ -41,7 +44,11 @@ fn dictsort(call: &Call) -> Result<JinjaValue, Error> {
     let reverse = call.flag(2, "reverse")?;
     let mut keyed = Vec::new();
     for (key, item) in pairs(&call.value)? {
-        keyed.push((case_folded(if by_value { item.clone() } else { key.clone() }, case_sensitive), key, item));
+        keyed.push((
+            case_folded(if by_value { item.clone() } else { key.clone() }, case_sensitive),
+            key,
+            item,
+        ));
     }
     let keyed = comparison::sort(keyed, reverse, &|a, b| comparison::order(&a.0, &b.0))?;
     Ok(list(keyed.into_iter().map(|(_, k, v)| JinjaValue::from(Tuple::from([k, v])))))
@@ -56,7 +63,9 @@ fn combine(value: &Value, call: &Call) -> Result<Value, Error> {
     if call.named.iter().any(|(name, _)| !matches!(name.as_str(), "recursive" | "list_merge")) {
         return Err(refuse("'recursive' and 'list_merge' are the only valid keyword arguments"));
     }
-    if !["replace", "keep", "append", "prepend", "append_rp", "prepend_rp"].contains(&lists.as_str()) {
+    if !["replace", "keep", "append", "prepend", "append_rp", "prepend_rp"]
+        .contains(&lists.as_str())
+    {
         return Err(refuse(format!("`{lists}` is no way to merge lists")));
     }
     let terms = std::iter::once(value.clone()).chain(call.all()?);
@@ -64,20 +73,26 @@ fn combine(value: &Value, call: &Call) -> Result<Value, Error> {
         Value::List(many) => many.to_vec(),
         one => vec![one],
     });
-    let all: Vec<Value> = one_level.filter(|v| *v != Value::Null && !matches!(v.as_str(), Some("None" | "null"))).collect();
+    let all: Vec<Value> = one_level
+        .filter(|v| *v != Value::Null && !matches!(v.as_str(), Some("None" | "null")))
+        .collect();
     let mut result = Map::default();
     for other in all.iter().rev() {
         let Some(base) = other.as_map() else {
             let first_wrong = all.iter().find(|term| term.as_map().is_none()).unwrap_or(other);
             let names = (all[0].python_type(), first_wrong.python_type());
-            return Err(refuse(format!("failed to combine variables, expected dicts but got a '{}' and a '{}'", names.0, names.1)));
+            return Err(refuse(format!(
+                "failed to combine variables, expected dicts but got a '{}' and a '{}'",
+                names.0, names.1
+            )));
         };
         result = merged(base, &result, recursive, &lists);
     }
     Ok(Value::from(result))
 }
 
-/// Merges `over` into a copy of `base` as the `combine` filter does; `lists` is its `list_merge` mode.
+/// Merges `over` into a copy of `base` as the `combine` filter does; `lists` is its `list_merge`
+/// mode.
 fn merged(base: &Map, over: &Map, recursive: bool, lists: &str) -> Map {
     // Equal dictionaries are not merged, so their lists are not appended to themselves.
     if base == over {
@@ -86,7 +101,9 @@ fn merged(base: &Map, over: &Map, recursive: bool, lists: &str) -> Map {
     let mut out = base.clone();
     for (key, new) in over {
         let value = match (out.get(key), new) {
-            (Some(Value::Map(old)), Value::Map(new)) if recursive => Value::from(merged(old, new, true, lists)),
+            (Some(Value::Map(old)), Value::Map(new)) if recursive => {
+                Value::from(merged(old, new, true, lists))
+            }
             (Some(Value::List(old)), Value::List(new)) => Value::list(merge_lists(old, new, lists)),
             _ => new.clone(),
         };
@@ -97,7 +114,8 @@ fn merged(base: &Map, over: &Map, recursive: bool, lists: &str) -> Map {
 
 /// Merges two lists according to a `list_merge` mode of the `combine` filter.
 fn merge_lists(old: &[Value], new: &[Value], how: &str) -> Vec<Value> {
-    let without = |a: &[Value], b: &[Value]| a.iter().filter(|x| !b.contains(x)).cloned().collect::<Vec<_>>();
+    let without =
+        |a: &[Value], b: &[Value]| a.iter().filter(|x| !b.contains(x)).cloned().collect::<Vec<_>>();
     match how {
         "keep" => old.to_vec(),
         "append" => [old, new].concat(),
@@ -111,7 +129,9 @@ fn merge_lists(old: &[Value], new: &[Value], how: &str) -> Vec<Value> {
 fn dict2items(value: &Value, call: &Call) -> Result<Value, Error> {
     let key = call.data(0, "key_name")?.unwrap_or_else(|| "key".into());
     let item = call.data(1, "value_name")?.unwrap_or_else(|| "value".into());
-    let entry = |(k, v): (&Value, &Value)| Value::from(Map::from_iter([(key.clone(), k.clone()), (item.clone(), v.clone())]));
+    let entry = |(k, v): (&Value, &Value)| {
+        Value::from(Map::from_iter([(key.clone(), k.clone()), (item.clone(), v.clone())]))
+    };
     Ok(Value::list(map_of(value, "dict2items")?.iter().map(entry)))
 }
 
@@ -120,7 +140,10 @@ fn items2dict(value: &Value, call: &Call) -> Result<Value, Error> {
     let item = call.data(1, "value_name")?.unwrap_or_else(|| "value".into());
     let mut out = Map::default();
     let Value::List(entries) = value else {
-        return Err(refuse(format!("items2dict requires a list, got {} instead", value.python_type())));
+        return Err(refuse(format!(
+            "items2dict requires a list, got {} instead",
+            value.python_type()
+        )));
     };
     for entry in entries.iter() {
         // A list entry is treated as a dictionary with integer keys.
@@ -131,9 +154,14 @@ fn items2dict(value: &Value, call: &Call) -> Result<Value, Error> {
         let (Some(key), Some(value)) = (part(&key), part(&item)) else {
             return Err(refuse(match entry.as_map() {
                 Some(_) => {
-                    format!("items2dict requires each dictionary in the list to contain the keys '{key}' and '{item}', got {entry} instead")
+                    format!(
+                        "items2dict requires each dictionary in the list to contain the keys '{key}' and '{item}', got {entry} instead"
+                    )
                 }
-                None => format!("items2dict requires a list of dictionaries, got a list with {} in it", entry.python_type()),
+                None => format!(
+                    "items2dict requires a list of dictionaries, got a list with {} in it",
+                    entry.python_type()
+                ),
             }));
         };
         out.insert(key, value);
@@ -146,7 +174,11 @@ fn rekey_on_member(value: &Value, call: &Call) -> Result<Value, Error> {
     let overwrite = match call.text(1, "duplicates")?.as_deref() {
         None | Some("error") => false,
         Some("overwrite") => true,
-        Some(other) => return Err(refuse(format!("duplicates parameter to rekey_on_member has unknown value: {other}"))),
+        Some(other) => {
+            return Err(refuse(format!(
+                "duplicates parameter to rekey_on_member has unknown value: {other}"
+            )));
+        }
     };
     let items = match value {
         Value::Map(m) => m.values().cloned().collect(),
@@ -158,7 +190,10 @@ fn rekey_on_member(value: &Value, call: &Call) -> Result<Value, Error> {
         if item.as_map().is_none() {
             return Err(refuse("List item is not a valid dict"));
         }
-        let key = item.get(&member).cloned().ok_or_else(|| refuse(format!("Key {member} was not found in {item}")))?;
+        let key = item
+            .get(&member)
+            .cloned()
+            .ok_or_else(|| refuse(format!("Key {member} was not found in {item}")))?;
         if out.contains_key(&key) && !overwrite {
             return Err(refuse(format!("Key {key} is not unique, cannot convert to dict")));
         }

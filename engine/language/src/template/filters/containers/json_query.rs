@@ -63,11 +63,17 @@ impl Query {
                 }
                 _ => Value::Null,
             },
-            Query::Values(a) => a.of(value)?.as_map().map_or(Value::Null, |m| Value::list(m.values().cloned())),
-            Query::Flatten(a) => match a.of(value)? {
-                Value::List(l) => Value::list(l.iter().flat_map(|v| v.as_list().map_or_else(|| vec![v.clone()], <[Value]>::to_vec))),
-                _ => Value::Null,
-            },
+            Query::Values(a) => {
+                a.of(value)?.as_map().map_or(Value::Null, |m| Value::list(m.values().cloned()))
+            }
+            Query::Flatten(a) => {
+                match a.of(value)? {
+                    Value::List(l) => Value::list(l.iter().flat_map(|v| {
+                        v.as_list().map_or_else(|| vec![v.clone()], <[Value]>::to_vec)
+                    })),
+                    _ => Value::Null,
+                }
+            }
             Query::Filter(a, test) => match a.of(value)? {
                 Value::List(l) => {
                     let mut kept = Vec::new();
@@ -117,7 +123,10 @@ fn at(value: &Value, index: i64) -> Value {
 fn slice(value: &Value, start: Option<i64>, stop: Option<i64>, step: i64) -> Value {
     let Some(list) = value.as_list() else { return Value::Null };
     let n = list.len() as i64;
-    let fit = |i: i64| (if i < 0 { i + n } else { i }).clamp(if step < 0 { -1 } else { 0 }, if step < 0 { n - 1 } else { n });
+    let fit = |i: i64| {
+        (if i < 0 { i + n } else { i })
+            .clamp(if step < 0 { -1 } else { 0 }, if step < 0 { n - 1 } else { n })
+    };
     let (mut i, end) = match step < 0 {
         true => (start.map_or(n - 1, fit), stop.map_or(-1, fit)),
         false => (start.map_or(0, fit), stop.map_or(n, fit)),
@@ -153,34 +162,58 @@ fn float_only(value: &Value) -> Option<f64> {
 
 /// Evaluates the JMESPath function `name`, with its arguments evaluated on `value`.
 fn call(name: &str, args: &[Query], value: &Value) -> Result<Value, Error> {
-    let arg = |i: usize| args.get(i).ok_or_else(|| refuse(format!("json_query: {name}() lacks an argument")))?.of(value);
+    let arg = |i: usize| {
+        args.get(i)
+            .ok_or_else(|| refuse(format!("json_query: {name}() lacks an argument")))?
+            .of(value)
+    };
     let items = |v: Value| {
-        v.as_list().map(<[Value]>::to_vec).ok_or_else(|| refuse(format!("json_query: {name}() needs a list, not {}", v.type_name())))
+        v.as_list().map(<[Value]>::to_vec).ok_or_else(|| {
+            refuse(format!("json_query: {name}() needs a list, not {}", v.type_name()))
+        })
     };
     let by = |i: usize, item: &Value| match args.get(i) {
         Some(Query::Reference(q)) => q.of(item),
         _ => Err(refuse(format!("json_query: {name}() needs an expression with &"))),
     };
-    let keyed = |items: Vec<Value>| items.into_iter().map(|v| Ok((by(1, &v)?, v))).collect::<Result<Vec<_>, Error>>();
+    let keyed = |items: Vec<Value>| {
+        items.into_iter().map(|v| Ok((by(1, &v)?, v))).collect::<Result<Vec<_>, Error>>()
+    };
     Ok(match name {
         "length" => match arg(0)? {
             Value::Str(s) => Value::from(s.chars().count()),
             Value::List(l) => Value::from(l.len()),
             Value::Map(m) => Value::from(m.len()),
-            v => return Err(refuse(format!("json_query: a value of type {} has no length", v.type_name()))),
+            v => {
+                return Err(refuse(format!(
+                    "json_query: a value of type {} has no length",
+                    v.type_name()
+                )));
+            }
         },
         "contains" => match (arg(0)?, arg(1)?) {
             (Value::Str(s), part) => Value::Bool(part.as_str().is_some_and(|p| s.contains(p))),
             (Value::List(l), item) => Value::Bool(l.contains(&item)),
-            (v, _) => return Err(refuse(format!("json_query: a value of type {} contains nothing", v.type_name()))),
+            (v, _) => {
+                return Err(refuse(format!(
+                    "json_query: a value of type {} contains nothing",
+                    v.type_name()
+                )));
+            }
         },
         "starts_with" => Value::Bool(arg(0)?.to_string().starts_with(arg(1)?.to_string().as_str())),
         "ends_with" => Value::Bool(arg(0)?.to_string().ends_with(arg(1)?.to_string().as_str())),
-        "keys" => Value::list(arg(0)?.as_map().into_iter().flat_map(|m| m.keys().cloned()).collect::<Vec<_>>()),
-        "values" => Value::list(arg(0)?.as_map().into_iter().flat_map(|m| m.values().cloned()).collect::<Vec<_>>()),
+        "keys" => Value::list(
+            arg(0)?.as_map().into_iter().flat_map(|m| m.keys().cloned()).collect::<Vec<_>>(),
+        ),
+        "values" => Value::list(
+            arg(0)?.as_map().into_iter().flat_map(|m| m.values().cloned()).collect::<Vec<_>>(),
+        ),
         "join" => {
             let glue = arg(0)?.to_string();
-            Value::from(items(arg(1)?)?.iter().map(ToString::to_string).collect::<Vec<_>>().join(&glue))
+            Value::from(
+                items(arg(1)?)?.iter().map(ToString::to_string).collect::<Vec<_>>().join(&glue),
+            )
         }
         "sort" => {
             let mut all = items(arg(0)?)?;
@@ -194,10 +227,20 @@ fn call(name: &str, args: &[Query], value: &Value) -> Result<Value, Error> {
         }
         "max" => items(arg(0)?)?.into_iter().max_by(order).unwrap_or_default(),
         "min" => items(arg(0)?)?.into_iter().min_by(order).unwrap_or_default(),
-        "max_by" => keyed(items(arg(0)?)?)?.into_iter().max_by(|a, b| order(&a.0, &b.0)).map(|(_, v)| v).unwrap_or_default(),
-        "min_by" => keyed(items(arg(0)?)?)?.into_iter().min_by(|a, b| order(&a.0, &b.0)).map(|(_, v)| v).unwrap_or_default(),
+        "max_by" => keyed(items(arg(0)?)?)?
+            .into_iter()
+            .max_by(|a, b| order(&a.0, &b.0))
+            .map(|(_, v)| v)
+            .unwrap_or_default(),
+        "min_by" => keyed(items(arg(0)?)?)?
+            .into_iter()
+            .min_by(|a, b| order(&a.0, &b.0))
+            .map(|(_, v)| v)
+            .unwrap_or_default(),
         "map" => match args.first() {
-            Some(Query::Reference(q)) => Value::list(items(arg(1)?)?.iter().map(|v| q.of(v)).collect::<Result<Vec<_>, _>>()?),
+            Some(Query::Reference(q)) => {
+                Value::list(items(arg(1)?)?.iter().map(|v| q.of(v)).collect::<Result<Vec<_>, _>>()?)
+            }
             _ => return Err(refuse("json_query: map() needs an expression with &")),
         },
         "reverse" => match arg(0)? {
@@ -215,7 +258,11 @@ fn call(name: &str, args: &[Query], value: &Value) -> Result<Value, Error> {
             v => Value::from(v.to_json().to_string()),
         },
         "to_number" => match arg(0)? {
-            Value::Str(s) => s.parse().map(Value::Int).or_else(|_| s.parse().map(Value::Float)).unwrap_or_default(),
+            Value::Str(s) => s
+                .parse()
+                .map(Value::Int)
+                .or_else(|_| s.parse().map(Value::Float))
+                .unwrap_or_default(),
             v @ (Value::Int(_) | Value::Float(_)) => v,
             _ => Value::Null,
         },
@@ -280,7 +327,10 @@ mod tests {
             ("join(',', a[*].c)", "x,y"),
         ] {
             assert_eq!(
-                parse(query).and_then(|q| q.of(&data)).map(|v| v.to_string()).map_err(|e| e.to_string()),
+                parse(query)
+                    .and_then(|q| q.of(&data))
+                    .map(|v| v.to_string())
+                    .map_err(|e| e.to_string()),
                 Ok(wanted.to_owned()),
                 "{query}"
             );

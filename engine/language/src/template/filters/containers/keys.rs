@@ -19,8 +19,12 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     }),
     ("get_path", |v, c| get_path(v, &c.needs(0, "path")?.to_string())),
     ("lists_union", |v, c| combine_lists(v, c, |a, b| a.iter().chain(b).cloned().collect())),
-    ("lists_intersect", |v, c| combine_lists(v, c, |a, b| a.iter().filter(|x| b.contains(x)).cloned().collect())),
-    ("lists_difference", |v, c| combine_lists(v, c, |a, b| a.iter().filter(|x| !b.contains(x)).cloned().collect())),
+    ("lists_intersect", |v, c| {
+        combine_lists(v, c, |a, b| a.iter().filter(|x| b.contains(x)).cloned().collect())
+    }),
+    ("lists_difference", |v, c| {
+        combine_lists(v, c, |a, b| a.iter().filter(|x| !b.contains(x)).cloned().collect())
+    }),
     ("lists_symmetric_difference", |v, c| {
         combine_lists(v, c, |a, b| {
             let only_a = a.iter().filter(|x| !b.contains(x));
@@ -39,9 +43,14 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
         let attribute = c.needs(0, "attribute")?.to_string();
         let mut out = Map::default();
         for item in list_of(v)? {
-            let key = item.get(&attribute).cloned().ok_or_else(|| refuse(format!("attribute {attribute} is missing in {item}")))?;
+            let key = item
+                .get(&attribute)
+                .cloned()
+                .ok_or_else(|| refuse(format!("attribute {attribute} is missing in {item}")))?;
             if out.insert(key.clone(), item).is_some() {
-                return Err(refuse(format!("the value {key} of {attribute} appears more than once")));
+                return Err(refuse(format!(
+                    "the value {key} of {attribute} appears more than once"
+                )));
             }
         }
         Ok(Value::from(out))
@@ -71,7 +80,9 @@ impl KeyMatcher {
         };
         let how = call.text(1, "matching_parameter")?.unwrap_or_else(|| "equality".into());
         if !["equality", "equal", "starts_with", "ends_with", "regex"].contains(&how.as_str()) {
-            return Err(refuse(format!("`{how}` is no way to match keys (equality, starts_with, ends_with, regex)")));
+            return Err(refuse(format!(
+                "`{how}` is no way to match keys (equality, starts_with, ends_with, regex)"
+            )));
         }
         Ok(KeyMatcher { targets, how })
     }
@@ -93,7 +104,8 @@ impl KeyMatcher {
         Ok(false)
     }
 
-    /// Implements `keep_keys`: returns the value with only the matching keys and the containers that lead to them; `None` for a scalar.
+    /// Implements `keep_keys`: returns the value with only the matching keys and the containers
+    /// that lead to them; `None` for a scalar.
     fn kept(&self, value: &Value) -> Result<Option<Value>, Error> {
         Ok(match value {
             Value::List(items) => {
@@ -105,7 +117,12 @@ impl KeyMatcher {
                 for (key, item) in map.iter() {
                     if self.means(key)? {
                         out.insert(key.clone(), item.clone());
-                    } else if let Some(inner) = if item.as_map().is_some() || item.as_list().is_some() { self.kept(item)? } else { None }
+                    } else if let Some(inner) =
+                        if item.as_map().is_some() || item.as_list().is_some() {
+                            self.kept(item)?
+                        } else {
+                            None
+                        }
                         && inner.truthy()
                     {
                         out.insert(key.clone(), inner);
@@ -133,20 +150,30 @@ impl KeyMatcher {
 fn replace_keys(value: &Value, call: &Call) -> Result<Value, Error> {
     let mut pairs = Vec::new();
     for pair in list_of(&call.needs(0, "target")?)? {
-        let part =
-            |name: &str| pair.get(name).map(Value::to_string).ok_or_else(|| refuse(format!("replace_keys needs `{name}` in {pair}")));
+        let part = |name: &str| {
+            pair.get(name)
+                .map(Value::to_string)
+                .ok_or_else(|| refuse(format!("replace_keys needs `{name}` in {pair}")))
+        };
         pairs.push((part("before")?, part("after")?));
     }
     let how = call.text(1, "matching_parameter")?.unwrap_or_else(|| "equality".into());
     fn rename_keys(value: &Value, pairs: &[(String, String)], how: &str) -> Result<Value, Error> {
         match value {
-            Value::List(items) => Ok(Value::list(items.iter().map(|v| rename_keys(v, pairs, how)).collect::<Result<Vec<_>, _>>()?)),
+            Value::List(items) => {
+                Ok(Value::list(items.iter().map(|v| rename_keys(v, pairs, how)).collect::<Result<
+                    Vec<_>,
+                    _,
+                >>(
+                )?))
+            }
             Value::Map(map) => {
                 let mut out = Map::default();
                 for (key, item) in map.iter() {
                     let mut name = key.clone();
                     for (before, after) in pairs {
-                        let chooser = KeyMatcher { targets: vec![before.clone()], how: how.to_owned() };
+                        let chooser =
+                            KeyMatcher { targets: vec![before.clone()], how: how.to_owned() };
                         if chooser.means(key)? {
                             name = Value::str(after);
                             break;
@@ -169,7 +196,11 @@ fn walk(value: &Value, path: String, out: &mut Map) {
             for (key, item) in map.iter() {
                 let plain = key.to_string().chars().all(|c| c.is_alphanumeric() || c == '_');
                 let dot = if path.is_empty() { "" } else { "." };
-                walk(item, if plain { format!("{path}{dot}{key}") } else { format!("{path}['{key}']") }, out);
+                walk(
+                    item,
+                    if plain { format!("{path}{dot}{key}") } else { format!("{path}['{key}']") },
+                    out,
+                );
             }
         }
         Value::List(items) if !items.is_empty() => {
@@ -197,9 +228,15 @@ fn get_path(value: &Value, path: &str) -> Result<Value, Error> {
 }
 
 /// Folds the value and the argument lists with the set operation `join`, and removes duplicates.
-fn combine_lists(value: &Value, call: &Call, join: fn(&[Value], &[Value]) -> Vec<Value>) -> Result<Value, Error> {
+fn combine_lists(
+    value: &Value,
+    call: &Call,
+    join: fn(&[Value], &[Value]) -> Vec<Value>,
+) -> Result<Value, Error> {
     let mut lists = match value {
-        Value::List(items) if call.flag(usize::MAX, "flatten")? => items.iter().map(list_of).collect::<Result<Vec<_>, _>>()?,
+        Value::List(items) if call.flag(usize::MAX, "flatten")? => {
+            items.iter().map(list_of).collect::<Result<Vec<_>, _>>()?
+        }
         other => vec![list_of(other)?],
     };
     for more in call.all()? {

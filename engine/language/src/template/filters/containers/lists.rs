@@ -27,7 +27,9 @@ pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[
     ("length", |_, c| length(c)),
     ("count", |_, c| length(c)),
     ("list", |_, c| items(&c.value).map(list)),
-    ("first", |_, c| Ok(items(&c.value)?.into_iter().next().unwrap_or_else(|| nothing_of("first", "first")))),
+    ("first", |_, c| {
+        Ok(items(&c.value)?.into_iter().next().unwrap_or_else(|| nothing_of("first", "first")))
+    }),
     ("last", |_, c| Ok(items(&c.value)?.pop().unwrap_or_else(|| nothing_of("last", "last")))),
     ("reverse", |_, c| reverse(c)),
     ("join", |_, c| join(c)),
@@ -56,16 +58,26 @@ fn length(call: &Call) -> Result<JinjaValue, Error> {
     };
     match length {
         Some(length) => Ok(JinjaValue::from(length)),
-        None => Err(refuse(format!("a value of type {} has no length", argument(&call.value)?.type_name()))),
+        None => Err(refuse(format!(
+            "a value of type {} has no length",
+            argument(&call.value)?.type_name()
+        ))),
     }
 }
 
 fn flatten(call: &Call) -> Result<JinjaValue, Error> {
-    fn add(value: &JinjaValue, levels: i64, skip_nulls: bool, out: &mut Vec<JinjaValue>) -> Result<(), Error> {
+    fn add(
+        value: &JinjaValue,
+        levels: i64,
+        skip_nulls: bool,
+        out: &mut Vec<JinjaValue>,
+    ) -> Result<(), Error> {
         for item in items(value)? {
             if levels > 0 && matches!(item.kind(), ValueKind::Seq | ValueKind::Iterable) {
                 add(&item, levels - 1, skip_nulls, out)?;
-            } else if !(skip_nulls && (item.is_none() || matches!(item.as_str(), Some("None" | "null")))) {
+            } else if !(skip_nulls
+                && (item.is_none() || matches!(item.as_str(), Some("None" | "null"))))
+            {
                 out.push(item);
             }
         }
@@ -74,7 +86,12 @@ fn flatten(call: &Call) -> Result<JinjaValue, Error> {
     // Reject values that are undefined, unknown, too large or not iterable.
     list_of(&argument(&call.value)?)?;
     let mut out = Vec::new();
-    add(&call.value, call.int(0, "levels")?.unwrap_or(i64::MAX), call.flag_or_none(1, "skip_nulls")?.unwrap_or(true), &mut out)?;
+    add(
+        &call.value,
+        call.int(0, "levels")?.unwrap_or(i64::MAX),
+        call.flag_or_none(1, "skip_nulls")?.unwrap_or(true),
+        &mut out,
+    )?;
     Ok(list(out))
 }
 
@@ -89,7 +106,8 @@ fn subelements(call: &Call) -> Result<JinjaValue, Error> {
         other @ Value::List(_) => list_of(&other)?,
         _ => return Err(refuse("subelements must be a list or a string")),
     };
-    let pairs = subelements::subelements(&argument(&call.value)?, &path, call.flag(1, "skip_missing")?)?;
+    let pairs =
+        subelements::subelements(&argument(&call.value)?, &path, call.flag(1, "skip_missing")?)?;
     Ok(tuples(pairs.into_iter().map(|pair| Vec::from(pair.map(to_jinja))).collect()))
 }
 
@@ -97,14 +115,22 @@ fn permutations(call: &Call) -> Result<JinjaValue, Error> {
     let items = items(&call.value)?;
     let size = call.int(0, "r")?.and_then(|n| usize::try_from(n).ok()).unwrap_or(items.len());
     // n!/(n-r)! rows.
-    limits::items((0..size).fold(size, |rows, chosen| rows.saturating_mul(items.len().saturating_sub(chosen))))?;
+    limits::items(
+        (0..size)
+            .fold(size, |rows, chosen| rows.saturating_mul(items.len().saturating_sub(chosen))),
+    )?;
     if size > items.len() {
         return Ok(list([]));
     }
     let mut out = Vec::new();
     let mut chosen = Vec::new();
     /// Appends to `out` every permutation of `size` items that starts with the indices in `chosen`.
-    fn grow(items: &[JinjaValue], size: usize, chosen: &mut Vec<usize>, out: &mut Vec<Vec<JinjaValue>>) {
+    fn grow(
+        items: &[JinjaValue],
+        size: usize,
+        chosen: &mut Vec<usize>,
+        out: &mut Vec<Vec<JinjaValue>>,
+    ) {
         if chosen.len() == size {
             out.push(chosen.iter().map(|i| items[*i].clone()).collect());
             return;
@@ -127,12 +153,20 @@ fn combinations(call: &Call) -> Result<JinjaValue, Error> {
     if size <= items.len() {
         // There are C(n, r) = C(n, n - r) rows. With the smaller of the two, no intermediate value
         // exceeds n times the result.
-        let rows = (1..=size.min(items.len() - size)).fold(1_usize, |rows, i| rows.saturating_mul(items.len() + 1 - i) / i);
+        let rows = (1..=size.min(items.len() - size))
+            .fold(1_usize, |rows, i| rows.saturating_mul(items.len() + 1 - i) / i);
         limits::items(rows.saturating_mul(size.max(1)))?;
     }
     let mut out = Vec::new();
-    /// Appends to `out` every combination of `size` items that extends `chosen` with items from index `from` on.
-    fn grow(items: &[JinjaValue], from: usize, size: usize, chosen: &mut Vec<JinjaValue>, out: &mut Vec<Vec<JinjaValue>>) {
+    /// Appends to `out` every combination of `size` items that extends `chosen` with items from
+    /// index `from` on.
+    fn grow(
+        items: &[JinjaValue],
+        from: usize,
+        size: usize,
+        chosen: &mut Vec<JinjaValue>,
+        out: &mut Vec<Vec<JinjaValue>>,
+    ) {
         if chosen.len() == size {
             out.push(chosen.clone());
             return;
@@ -159,15 +193,17 @@ fn reverse(call: &Call) -> Result<JinjaValue, Error> {
 fn join(call: &Call) -> Result<JinjaValue, Error> {
     let separator = call.arg(0, "d").map(text_of).transpose()?.unwrap_or_default();
     let path = call.arg(1, "attribute").filter(|p| !p.is_none());
-    let parts = items(&call.value)?.into_iter().filter(|item| !is_omitted(item)).map(|item| match path {
-        Some(path) => text_of(&select::attribute(&item, path)?),
-        None => text_of(&item),
-    });
+    let parts =
+        items(&call.value)?.into_iter().filter(|item| !is_omitted(item)).map(|item| match path {
+            Some(path) => text_of(&select::attribute(&item, path)?),
+            None => text_of(&item),
+        });
     limits::joined(&parts.collect::<Result<Vec<_>, _>>()?, &separator).map(JinjaValue::from)
 }
 
 fn batch(call: &Call) -> Result<JinjaValue, Error> {
-    // Jinja only compares a row's length with the size, so a size that is not a positive number puts all items in one row.
+    // Jinja only compares a row's length with the size, so a size that is not a positive number
+    // puts all items in one row.
     let size = call.required(0, "linecount")?;
     let (mut rows, mut row) = (Vec::new(), Vec::new());
     for item in items(&call.value)? {
@@ -188,7 +224,9 @@ fn batch(call: &Call) -> Result<JinjaValue, Error> {
 }
 
 fn slice(call: &Call) -> Result<JinjaValue, Error> {
-    let Ok(count) = usize::try_from(call.int(0, "slices")?.unwrap_or(1)) else { return Ok(list([])) };
+    let Ok(count) = usize::try_from(call.int(0, "slices")?.unwrap_or(1)) else {
+        return Ok(list([]));
+    };
     let count = count.max(1);
     let fill = call.arg(1, "fill_with").filter(|f| !f.is_none());
     limits::items(count)?;
@@ -216,7 +254,8 @@ fn zip(call: &Call, longest: bool) -> Result<JinjaValue, Error> {
     let lengths = lists.iter().map(Vec::len);
     let rows = if longest { lengths.max() } else { lengths.min() }.unwrap_or(0);
     let fill = call.by_name("fillvalue").cloned().unwrap_or_else(|| JinjaValue::from(()));
-    let row = |i: usize| tuple(lists.iter().map(|l| l.get(i).cloned().unwrap_or_else(|| fill.clone())));
+    let row =
+        |i: usize| tuple(lists.iter().map(|l| l.get(i).cloned().unwrap_or_else(|| fill.clone())));
     Ok(list((0..rows).map(row)))
 }
 
@@ -225,14 +264,18 @@ fn product(call: &Call) -> Result<JinjaValue, Error> {
     for other in &call.positions {
         lists.push(items(other)?);
     }
-    let repeat = call.by_name("repeat").map(argument).transpose()?.as_ref().and_then(int).unwrap_or(1);
+    let repeat =
+        call.by_name("repeat").map(argument).transpose()?.as_ref().and_then(int).unwrap_or(1);
     let repeat = usize::try_from(repeat).unwrap_or(0);
     limits::items(repeat.saturating_mul(lists.len()))?;
     let all: Vec<_> = (0..repeat).flat_map(|_| lists.clone()).collect();
     limits::items(all.iter().fold(all.len(), |rows, items| rows.saturating_mul(items.len())))?;
     let mut rows: Vec<Vec<JinjaValue>> = vec![Vec::new()];
     for items in all {
-        rows = rows.iter().flat_map(|row| items.iter().map(|x| row.iter().cloned().chain([x.clone()]).collect())).collect();
+        rows = rows
+            .iter()
+            .flat_map(|row| items.iter().map(|x| row.iter().cloned().chain([x.clone()]).collect()))
+            .collect();
     }
     Ok(tuples(rows))
 }

@@ -16,11 +16,13 @@ use num_traits::{Float, Zero};
 use protocol::value::Value;
 use sha2::{Digest, Sha512};
 
-pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[("random", |_, c| random(c)), ("shuffle", |_, c| shuffle(c))];
+pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] =
+    &[("random", |_, c| random(c)), ("shuffle", |_, c| shuffle(c))];
 
 const STATE_WORDS: usize = 624;
 
-/// Returns Python's hash of a float, as an unsigned number: the float's value modulo the prime 2^61 - 1.
+/// Returns Python's hash of a float, as an unsigned number: the float's value modulo the prime
+/// 2^61 - 1.
 fn float_hash(float: f64) -> u64 {
     let (mantissa, exponent, sign) = float.integer_decode();
     let remainder = ((u128::from(mantissa) << exponent.rem_euclid(61)) % ((1 << 61) - 1)) as i64;
@@ -42,7 +44,11 @@ impl PythonRandom {
     /// Creates a seeded generator. A number is used directly; any other value is converted to a
     /// string followed by its SHA-512 digest.
     pub(crate) fn seeded(seed: &Value) -> PythonRandom {
-        let number = if let Value::Float(float) = seed { Some(float_hash(*float).into()) } else { integers::from_data(seed) };
+        let number = if let Value::Float(float) = seed {
+            Some(float_hash(*float).into())
+        } else {
+            integers::from_data(seed)
+        };
         let mut bytes = match number {
             Some(integer) => integer.magnitude().to_bytes_be(),
             None => {
@@ -72,11 +78,14 @@ impl PythonRandom {
         let mut s = [0u32; STATE_WORDS];
         s[0] = 19_650_218;
         for i in 1..STATE_WORDS {
-            s[i] = 1_812_433_253u32.wrapping_mul(s[i - 1] ^ (s[i - 1] >> 30)).wrapping_add(i as u32);
+            s[i] =
+                1_812_433_253u32.wrapping_mul(s[i - 1] ^ (s[i - 1] >> 30)).wrapping_add(i as u32);
         }
         let (mut i, mut j) = (1, 0);
         for _ in 0..STATE_WORDS.max(key.len()) {
-            s[i] = (s[i] ^ (s[i - 1] ^ (s[i - 1] >> 30)).wrapping_mul(1_664_525)).wrapping_add(key[j]).wrapping_add(j as u32);
+            s[i] = (s[i] ^ (s[i - 1] ^ (s[i - 1] >> 30)).wrapping_mul(1_664_525))
+                .wrapping_add(key[j])
+                .wrapping_add(j as u32);
             i += 1;
             j = (j + 1) % key.len();
             if i >= STATE_WORDS {
@@ -85,7 +94,8 @@ impl PythonRandom {
             }
         }
         for _ in 0..STATE_WORDS - 1 {
-            s[i] = (s[i] ^ (s[i - 1] ^ (s[i - 1] >> 30)).wrapping_mul(1_566_083_941)).wrapping_sub(i as u32);
+            s[i] = (s[i] ^ (s[i - 1] ^ (s[i - 1] >> 30)).wrapping_mul(1_566_083_941))
+                .wrapping_sub(i as u32);
             i += 1;
             if i >= STATE_WORDS {
                 s[0] = s[STATE_WORDS - 1];
@@ -100,7 +110,8 @@ impl PythonRandom {
     fn word(&mut self) -> u32 {
         if self.at >= STATE_WORDS {
             for i in 0..STATE_WORDS {
-                let y = (self.state[i] & 0x8000_0000) | (self.state[(i + 1) % STATE_WORDS] & 0x7fff_ffff);
+                let y = (self.state[i] & 0x8000_0000)
+                    | (self.state[(i + 1) % STATE_WORDS] & 0x7fff_ffff);
                 let odd = if y & 1 == 1 { 0x9908_b0df } else { 0 };
                 self.state[i] = self.state[(i + 397) % STATE_WORDS] ^ (y >> 1) ^ odd;
             }
@@ -124,7 +135,12 @@ impl PythonRandom {
         loop {
             // The least significant word is drawn first. Only the high bits of the last word are
             // used.
-            let found = BigUint::new((0..bits).step_by(32).map(|drawn| self.word() >> (drawn + 32).saturating_sub(bits)).collect());
+            let found = BigUint::new(
+                (0..bits)
+                    .step_by(32)
+                    .map(|drawn| self.word() >> (drawn + 32).saturating_sub(bits))
+                    .collect(),
+            );
             if found < *bound {
                 return found;
             }
@@ -142,20 +158,29 @@ impl PythonRandom {
 
 fn random(call: &Call) -> Result<JinjaValue, Error> {
     let mut dice = PythonRandom::of(call, 2)?;
-    if let Some(end) = integers::from_jinja(&call.value).or_else(|| call.value.as_i64().map(BigInt::from)) {
-        let start = match call.positions.first().or(call.by_name("start")).and_then(integers::from_jinja) {
-            Some(start) => start,
-            None => call.int(0, "start")?.unwrap_or(0).into(),
-        };
+    if let Some(end) =
+        integers::from_jinja(&call.value).or_else(|| call.value.as_i64().map(BigInt::from))
+    {
+        let start =
+            match call.positions.first().or(call.by_name("start")).and_then(integers::from_jinja) {
+                Some(start) => start,
+                None => call.int(0, "start")?.unwrap_or(0).into(),
+            };
         let step = BigInt::from(call.int(1, "step")?.filter(|step| *step != 0).unwrap_or(1));
-        let count = Integer::div_ceil(&(end - &start), &step).to_biguint().filter(|count| !count.is_zero());
+        let count =
+            Integer::div_ceil(&(end - &start), &step).to_biguint().filter(|count| !count.is_zero());
         let count = count.ok_or_else(|| refuse("there is no number to choose from"))?;
         return integers::to_jinja(start + step * BigInt::from(dice.below_big(&count)));
     }
-    if call.data(0, "start")?.is_some_and(|v| v.truthy()) || call.data(1, "step")?.is_some_and(|v| v.truthy()) {
+    if call.data(0, "start")?.is_some_and(|v| v.truthy())
+        || call.data(1, "step")?.is_some_and(|v| v.truthy())
+    {
         return Err(refuse("start and step can only be used with integer values"));
     }
-    if !matches!(call.value.kind(), ValueKind::Seq | ValueKind::Iterable | ValueKind::String | ValueKind::Map) {
+    if !matches!(
+        call.value.kind(),
+        ValueKind::Seq | ValueKind::Iterable | ValueKind::String | ValueKind::Map
+    ) {
         return Err(refuse("random can only be used on sequences and integers"));
     }
     let mut items = items(&call.value)?;
@@ -168,7 +193,10 @@ fn random(call: &Call) -> Result<JinjaValue, Error> {
 
 fn shuffle(call: &Call) -> Result<JinjaValue, Error> {
     let mut dice = PythonRandom::of(call, 0)?;
-    if !matches!(call.value.kind(), ValueKind::Seq | ValueKind::Iterable | ValueKind::String | ValueKind::Map) {
+    if !matches!(
+        call.value.kind(),
+        ValueKind::Seq | ValueKind::Iterable | ValueKind::String | ValueKind::Map
+    ) {
         return Ok(call.value.clone());
     }
     let mut items = items(&call.value)?;

@@ -54,9 +54,13 @@ fn mandatory(_: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
 fn missing_mandatory() -> Error {
     use crate::diagnostic::{Diagnostic, Kind};
     let error = match last_miss() {
-        Some(name) => Diagnostic::new(Kind::Template, format!("the variable `{name}` is mandatory, and not defined"))
-            .said(format!("Mandatory variable '{name}' not defined.")),
-        None => Diagnostic::new(Kind::Template, "a mandatory value is not defined").said("Mandatory variable not defined."),
+        Some(name) => Diagnostic::new(
+            Kind::Template,
+            format!("the variable `{name}` is mandatory, and not defined"),
+        )
+        .said(format!("Mandatory variable '{name}' not defined.")),
+        None => Diagnostic::new(Kind::Template, "a mandatory value is not defined")
+            .said("Mandatory variable not defined."),
     };
     from_diagnostic(error)
 }
@@ -79,7 +83,19 @@ fn ternary(_: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
 
 /// The methods of a Python dictionary. Attribute lookups in filters resolve to these if there is no
 /// key with the same name.
-const DICT_METHODS: [&str; 11] = ["clear", "copy", "fromkeys", "get", "items", "keys", "pop", "popitem", "setdefault", "update", "values"];
+const DICT_METHODS: [&str; 11] = [
+    "clear",
+    "copy",
+    "fromkeys",
+    "get",
+    "items",
+    "keys",
+    "pop",
+    "popitem",
+    "setdefault",
+    "update",
+    "values",
+];
 
 /// Implements `attr`, which does not look at the keys of a dictionary.
 fn attr(call: &Call) -> Result<JinjaValue, Error> {
@@ -87,20 +103,34 @@ fn attr(call: &Call) -> Result<JinjaValue, Error> {
     if call.value.downcast_object_ref::<Dict>().is_none() {
         return call.value.get_item(name);
     }
-    let error = crate::diagnostic::Diagnostic::new(crate::diagnostic::Kind::Undefined, format!("the dictionary has no attribute `{name}`"));
-    missed_variable("attr", Some(error.note("the `attr` filter does not look at keys; use `dictionary[name]`")));
+    let error = crate::diagnostic::Diagnostic::new(
+        crate::diagnostic::Kind::Undefined,
+        format!("the dictionary has no attribute `{name}`"),
+    );
+    missed_variable(
+        "attr",
+        Some(error.note("the `attr` filter does not look at keys; use `dictionary[name]`")),
+    );
     Ok(JinjaValue::UNDEFINED)
 }
 
-/// Returns the value at a dotted path such as `a.b.0`, which is undefined if any part of the path is.
+/// Returns the value at a dotted path such as `a.b.0`, which is undefined if any part of the path
+/// is.
 pub(crate) fn attribute(item: &JinjaValue, path: &JinjaValue) -> Result<JinjaValue, Error> {
     attribute_or(item, path, None)
 }
 
 /// Returns the value at a dotted path. As in Jinja, `default` replaces each part that is undefined.
-fn attribute_or(item: &JinjaValue, path: &JinjaValue, default: Option<&JinjaValue>) -> Result<JinjaValue, Error> {
+fn attribute_or(
+    item: &JinjaValue,
+    path: &JinjaValue,
+    default: Option<&JinjaValue>,
+) -> Result<JinjaValue, Error> {
     let step = |owner: JinjaValue, key: JinjaValue| {
-        let index = key.as_str().filter(|key| key.bytes().all(|byte| byte.is_ascii_digit())).and_then(|key| key.parse::<i64>().ok());
+        let index = key
+            .as_str()
+            .filter(|key| key.bytes().all(|byte| byte.is_ascii_digit()))
+            .and_then(|key| key.parse::<i64>().ok());
         let mut found = JinjaValue::UNDEFINED;
         for key in index.map(JinjaValue::from).iter().chain([&key]) {
             if found.is_undefined() && !is_undefined(&owner) {
@@ -109,7 +139,9 @@ fn attribute_or(item: &JinjaValue, path: &JinjaValue, default: Option<&JinjaValu
         }
         Ok(match default {
             _ if !is_undefined(&found) => found,
-            _ if owner.kind() == ValueKind::Map && key.as_str().is_some_and(|key| DICT_METHODS.contains(&key)) => {
+            _ if owner.kind() == ValueKind::Map
+                && key.as_str().is_some_and(|key| DICT_METHODS.contains(&key)) =>
+            {
                 JinjaValue::from_function(|| Err::<(), _>(refuse("a method is no value")))
             }
             Some(default) => default.clone(),
@@ -125,20 +157,32 @@ fn attribute_or(item: &JinjaValue, path: &JinjaValue, default: Option<&JinjaValu
 
 /// Returns the items for `map` and the selection filters, which treat any falsy value as empty.
 fn items_or_none(value: &JinjaValue) -> Result<Vec<JinjaValue>, Error> {
-    if value.kind() == ValueKind::Invalid || value.is_true() { items(value) } else { Ok(Vec::new()) }
+    if value.kind() == ValueKind::Invalid || value.is_true() {
+        items(value)
+    } else {
+        Ok(Vec::new())
+    }
 }
 
 fn map(state: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
     let items = items_or_none(&call.value)?;
     if let Some(path) = call.by_name("attribute") {
-        return items.iter().map(|item| attribute_or(item, path, call.by_name("default"))).collect::<Result<Vec<_>, _>>().map(list);
+        return items
+            .iter()
+            .map(|item| attribute_or(item, path, call.by_name("default")))
+            .collect::<Result<Vec<_>, _>>()
+            .map(list);
     }
     let Some(name) = call.positions.first().and_then(JinjaValue::as_str) else {
         return Err(refuse("map needs the name of a filter, or `attribute`"));
     };
     let native = plugins::native_names(Kind::Filter);
     if plugins::is_of_user(Kind::Filter, name, native) {
-        return items.into_iter().map(|item| plugins::call(Kind::Filter, name, &call.of(item, 1))).collect::<Result<Vec<_>, _>>().map(list);
+        return items
+            .into_iter()
+            .map(|item| plugins::call(Kind::Filter, name, &call.of(item, 1)))
+            .collect::<Result<Vec<_>, _>>()
+            .map(list);
     }
     let name = plugins::current_name(Kind::Filter, name, native);
     let name = name.rsplit('.').next().unwrap_or(&name);
@@ -151,11 +195,20 @@ fn undefined_attribute(path: &JinjaValue) -> Error {
     Error::new(minijinja::ErrorKind::UndefinedError, format!("`item.{path}` is undefined"))
 }
 
-/// Implements `select`, `reject`, `selectattr` and `rejectattr`: keeps the items whose test result equals `wanted`.
-fn select_items(state: &mut State<'_, '_>, call: &Call, wanted: bool, by_attribute: bool) -> Result<JinjaValue, Error> {
+/// Implements `select`, `reject`, `selectattr` and `rejectattr`: keeps the items whose test result
+/// equals `wanted`.
+fn select_items(
+    state: &mut State<'_, '_>,
+    call: &Call,
+    wanted: bool,
+    by_attribute: bool,
+) -> Result<JinjaValue, Error> {
     let skip = usize::from(by_attribute);
     let path = match by_attribute {
-        true => Some(call.arg(0, "attribute").ok_or_else(|| refuse("the attribute to select by is missing"))?),
+        true => Some(
+            call.arg(0, "attribute")
+                .ok_or_else(|| refuse("the attribute to select by is missing"))?,
+        ),
         false => None,
     };
     let test = call.positions.get(skip);
@@ -166,7 +219,8 @@ fn select_items(state: &mut State<'_, '_>, call: &Call, wanted: bool, by_attribu
         let name = match test {
             None => None,
             Some(test) => {
-                let name = test.as_str().ok_or_else(|| refuse("the name of the test is not text"))?;
+                let name =
+                    test.as_str().ok_or_else(|| refuse("the name of the test is not text"))?;
                 Some(name)
             }
         };
@@ -184,7 +238,10 @@ fn select_items(state: &mut State<'_, '_>, call: &Call, wanted: bool, by_attribu
             }
             Some(name) => {
                 let name = plugins::current_name(Kind::Test, name, native);
-                state.perform_test(name.rsplit('.').next().unwrap_or(&name), &call.apply_to(looked_at, skip + 1))?
+                state.perform_test(
+                    name.rsplit('.').next().unwrap_or(&name),
+                    &call.apply_to(looked_at, skip + 1),
+                )?
             }
         };
         if holds == wanted {
@@ -215,7 +272,12 @@ impl Keyed {
 }
 
 /// Pairs each item with its sort key: the item itself, or the comma-separated attributes in `path`.
-fn keyed(call: &Call, path: Option<&JinjaValue>, default: Option<&JinjaValue>, case_sensitive: bool) -> Result<Vec<Keyed>, Error> {
+fn keyed(
+    call: &Call,
+    path: Option<&JinjaValue>,
+    default: Option<&JinjaValue>,
+    case_sensitive: bool,
+) -> Result<Vec<Keyed>, Error> {
     let paths: Vec<JinjaValue> = match path.and_then(JinjaValue::as_str) {
         Some(text) => text.split(',').map(|path| JinjaValue::from(path.trim())).collect(),
         None => vec![path.cloned().unwrap_or_else(|| JinjaValue::from(()))],
@@ -224,19 +286,31 @@ fn keyed(call: &Call, path: Option<&JinjaValue>, default: Option<&JinjaValue>, c
         found if is_undefined(&found) && !path.is_none() => Err(undefined_attribute(path)),
         found => Ok(case_folded(found, case_sensitive)),
     };
-    let with_key = |item: JinjaValue| Ok(Keyed { key: paths.iter().map(|path| part(&item, path)).collect::<Result<_, Error>>()?, item });
+    let with_key = |item: JinjaValue| {
+        Ok(Keyed {
+            key: paths.iter().map(|path| part(&item, path)).collect::<Result<_, Error>>()?,
+            item,
+        })
+    };
     items(&call.value)?.into_iter().map(with_key).collect()
 }
 
 fn sort(_: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
     let items = keyed(call, call.arg(2, "attribute"), None, call.flag(1, "case_sensitive")?)?;
-    Ok(list(comparison::sort(items, call.flag(0, "reverse")?, &Keyed::order)?.into_iter().map(|keyed| keyed.item)))
+    Ok(list(
+        comparison::sort(items, call.flag(0, "reverse")?, &Keyed::order)?
+            .into_iter()
+            .map(|keyed| keyed.item),
+    ))
 }
 
 /// Implements `min` (`wanted` is `Less`) and `max` (`Greater`); undefined for an empty list.
 fn min_or_max(call: &Call, wanted: Ordering) -> Result<JinjaValue, Error> {
-    let mut items = keyed(call, call.arg(1, "attribute"), None, call.flag(0, "case_sensitive")?)?.into_iter();
-    let Some(mut best) = items.next() else { return Ok(lists::nothing_of(if wanted.is_lt() { "min" } else { "max" }, "aggregated")) };
+    let mut items =
+        keyed(call, call.arg(1, "attribute"), None, call.flag(0, "case_sensitive")?)?.into_iter();
+    let Some(mut best) = items.next() else {
+        return Ok(lists::nothing_of(if wanted.is_lt() { "min" } else { "max" }, "aggregated"));
+    };
     for candidate in items {
         if candidate.order(&best)? == Some(wanted) {
             best = candidate;
@@ -248,10 +322,17 @@ fn min_or_max(call: &Call, wanted: Ordering) -> Result<JinjaValue, Error> {
 fn groupby(_: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
     let path = call.arg(0, "attribute").ok_or_else(|| refuse("groupby needs an attribute"))?;
     let default = call.arg(1, "default");
-    let items = comparison::sort(keyed(call, Some(path), default, call.flag(2, "case_sensitive")?)?, false, &Keyed::order)?;
+    let items = comparison::sort(
+        keyed(call, Some(path), default, call.flag(2, "case_sensitive")?)?,
+        false,
+        &Keyed::order,
+    )?;
     let group = |members: &[Keyed]| {
         let name = attribute_or(&members[0].item, path, default)?;
-        Ok(JinjaValue::from_object(Group(name, list(members.iter().map(|keyed| keyed.item.clone())))))
+        Ok(JinjaValue::from_object(Group(
+            name,
+            list(members.iter().map(|keyed| keyed.item.clone())),
+        )))
     };
     items.chunk_by(|a, b| a.key == b.key).map(group).collect::<Result<Vec<_>, _>>().map(list)
 }

@@ -29,7 +29,10 @@ fn items(value: &JinjaValue) -> Result<Vec<JinjaValue>, Error> {
     sequences::items(value)
 }
 
-fn distinct(items: Vec<JinjaValue>, key: impl Fn(&JinjaValue) -> Result<Value, Error>) -> Result<Set, Error> {
+fn distinct(
+    items: Vec<JinjaValue>,
+    key: impl Fn(&JinjaValue) -> Result<Value, Error>,
+) -> Result<Set, Error> {
     let mut set = Set::new();
     for item in items {
         set.entry(key(&item)?).or_insert(item);
@@ -40,9 +43,13 @@ fn distinct(items: Vec<JinjaValue>, key: impl Fn(&JinjaValue) -> Result<Value, E
 /// Returns the items of the input and the argument that `keep` accepts. `keep` receives whether
 /// each of the two lists contains the item.
 fn combine(call: &Call, keep: fn(bool, bool) -> bool) -> Result<JinjaValue, Error> {
-    let (first, second) = (distinct(items(&call.value)?, argument)?, distinct(items(call.required(0, "b")?)?, argument)?);
+    let (first, second) = (
+        distinct(items(&call.value)?, argument)?,
+        distinct(items(call.required(0, "b")?)?, argument)?,
+    );
     let from_first = first.iter().filter(|(key, _)| keep(true, second.contains_key(*key)));
-    let from_second = second.iter().filter(|(key, _)| !first.contains_key(*key) && keep(false, true));
+    let from_second =
+        second.iter().filter(|(key, _)| !first.contains_key(*key) && keep(false, true));
     Ok(list(from_first.chain(from_second).map(|(_, item)| item.clone())))
 }
 
@@ -57,7 +64,11 @@ fn unique(call: &Call) -> Result<JinjaValue, Error> {
         ));
     }
     let case_sensitive = must_be_exact || call.flag(0, "case_sensitive")?;
-    let key =
-        |item: &JinjaValue| argument(&case_folded(path.map_or_else(|| Ok(item.clone()), |path| attribute(item, path))?, case_sensitive));
+    let key = |item: &JinjaValue| {
+        argument(&case_folded(
+            path.map_or_else(|| Ok(item.clone()), |path| attribute(item, path))?,
+            case_sensitive,
+        ))
+    };
     Ok(list(distinct(items, key)?.into_values()))
 }

@@ -5,7 +5,11 @@ use minijinja::Error;
 use protocol::value::Value;
 
 /// Pairs each item with each entry of the nested list at `path`.
-pub(crate) fn subelements(value: &Value, path: &[Value], skip_missing: bool) -> Result<Vec<[Value; 2]>, Error> {
+pub(crate) fn subelements(
+    value: &Value,
+    path: &[Value],
+    skip_missing: bool,
+) -> Result<Vec<[Value; 2]>, Error> {
     let items: Vec<Value> = match value {
         Value::Map(m) => m.values().cloned().collect(),
         Value::List(l) => l.to_vec(),
@@ -20,7 +24,9 @@ pub(crate) fn subelements(value: &Value, path: &[Value], skip_missing: bool) -> 
             Ok(entries) => out.extend(entries.iter().map(|sub| [item.clone(), sub.clone()])),
             Err(_) if skip_missing => {}
             Err(key) => {
-                return Err(refuse(format!("could not find '{key}' key in iterated item '{item}' (skip_missing leaves such items out)")));
+                return Err(refuse(format!(
+                    "could not find '{key}' key in iterated item '{item}' (skip_missing leaves such items out)"
+                )));
             }
         }
     }
@@ -28,7 +34,11 @@ pub(crate) fn subelements(value: &Value, path: &[Value], skip_missing: bool) -> 
 }
 
 /// Returns the list at a path in a dictionary, or the first key of the path that is missing.
-fn sublist<'v, 'p>(item: &'v Value, path: &'p [Value], skip_missing: bool) -> Result<Result<&'v [Value], &'p Value>, Error> {
+fn sublist<'v, 'p>(
+    item: &'v Value,
+    path: &'p [Value],
+    skip_missing: bool,
+) -> Result<Result<&'v [Value], &'p Value>, Error> {
     let mut at = item;
     for key in path {
         let Some(map) = at.as_map() else {
@@ -47,5 +57,7 @@ fn sublist<'v, 'p>(item: &'v Value, path: &'p [Value], skip_missing: bool) -> Re
         return Ok(Ok(std::slice::from_ref(at)));
     }
     let key = path.last().map(ToString::to_string).unwrap_or_default();
-    at.as_list().map(Ok).ok_or_else(|| refuse(format!("the key {key} should point to a list, got '{at}'")))
+    at.as_list()
+        .map(Ok)
+        .ok_or_else(|| refuse(format!("the key {key} should point to a list, got '{at}'")))
 }

@@ -8,28 +8,44 @@ use host::files::content::large_content::LargeContent;
 use host::{Blobs, Host};
 use minijinja::Error;
 use modules::certificates::x509::asn1::serials;
-use modules::certificates::x509::{Description, Unreadable, certificate, crl, csr, private_key, public_key};
+use modules::certificates::x509::{
+    Description, Unreadable, certificate, crl, csr, private_key, public_key,
+};
 use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("x509_certificate_info", |v, _| description_value(certificate::describe(text(v)?))),
     ("openssl_csr_info", |v, _| description_value(csr::describe(text(v)?))),
-    ("x509_crl_info", |v, c| description_value(crl::describe(text(v)?, c.flag_or_none(0, "list_revoked_certificates")?.unwrap_or(true)))),
+    ("x509_crl_info", |v, c| {
+        description_value(crl::describe(
+            text(v)?,
+            c.flag_or_none(0, "list_revoked_certificates")?.unwrap_or(true),
+        ))
+    }),
     ("openssl_publickey_info", |v, _| description_value(public_key::describe(text(v)?))),
     ("openssl_privatekey_info", private),
-    ("split_pem", |v, _| Ok(Value::list(serials::parts(&String::from_utf8_lossy(text(v)?)).into_iter().map(Value::from)))),
+    ("split_pem", |v, _| {
+        Ok(Value::list(
+            serials::parts(&String::from_utf8_lossy(text(v)?)).into_iter().map(Value::from),
+        ))
+    }),
     ("to_serial", |v, _| {
-        serials::written(&v.to_string()).map(Value::from).ok_or_else(|| refuse(format!("{v} is not a whole number of at least 0")))
+        serials::written(&v.to_string())
+            .map(Value::from)
+            .ok_or_else(|| refuse(format!("{v} is not a whole number of at least 0")))
     }),
     ("parse_serial", |v, _| {
-        serials::read(&v.to_string()).ok_or_else(|| refuse(format!("{v} is not a number in hexadecimal, such as 01:ff")))
+        serials::read(&v.to_string())
+            .ok_or_else(|| refuse(format!("{v} is not a number in hexadecimal, such as 01:ff")))
     }),
 ];
 
 /// Returns the bytes of a string input; fails for any other type.
 fn text(value: &Value) -> Result<&[u8], Error> {
-    value.as_str().map(str::as_bytes).ok_or_else(|| refuse(format!("the input must be a text, not <class '{}'>", value.python_type())))
+    value.as_str().map(str::as_bytes).ok_or_else(|| {
+        refuse(format!("the input must be a text, not <class '{}'>", value.python_type()))
+    })
 }
 
 /// Converts the description of a certificate, CSR, CRL or key to a dictionary, and a parse failure
@@ -50,8 +66,14 @@ impl Blobs for NoBlobs {
 /// Implements `openssl_privatekey_info` by running the module on the controller, with the local
 /// `openssl`. The result is secret if `return_private_key_data` is true.
 fn private(value: &Value, call: &Call) -> Result<Value, Error> {
-    let mut args = Map::from_iter([(Value::str("content"), Value::str(String::from_utf8_lossy(text(value)?)))]);
-    args.extend(call.text(0, "passphrase")?.map(|passphrase| (Value::str("passphrase"), Value::from(passphrase))));
+    let mut args = Map::from_iter([(
+        Value::str("content"),
+        Value::str(String::from_utf8_lossy(text(value)?)),
+    )]);
+    args.extend(
+        call.text(0, "passphrase")?
+            .map(|passphrase| (Value::str("passphrase"), Value::from(passphrase))),
+    );
     let with_secrets = call.flag(1, "return_private_key_data")?;
     args.insert(Value::str("return_private_key_data"), Value::Bool(with_secrets));
     let outcome = (private_key::MODULE.converge)(&args, &mut Host::new(Box::new(NoBlobs)));
@@ -59,7 +81,9 @@ fn private(value: &Value, call: &Call) -> Result<Value, Error> {
         ModuleError::Failed(failure) => refuse(failure.message.clone()),
         ModuleError::Unknown(what) => refuse(what),
     })?;
-    returns.returns.retain(|name, _| !matches!(name.as_str(), Some("can_load_key" | "can_parse_key")));
+    returns
+        .returns
+        .retain(|name, _| !matches!(name.as_str(), Some("can_load_key" | "can_parse_key")));
     if with_secrets {
         taint::mark_secret();
     }

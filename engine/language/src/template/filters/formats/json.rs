@@ -13,7 +13,11 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("to_json", |v, c| {
         let style = Json {
             indent: indent(c, usize::MAX, None)?,
-            key_order: if flag(c, "sort_keys", false)? { KeyOrder::AsStrings } else { KeyOrder::Insertion },
+            key_order: if flag(c, "sort_keys", false)? {
+                KeyOrder::AsStrings
+            } else {
+                KeyOrder::Insertion
+            },
             ascii: flag(c, "ensure_ascii", true)?,
             separators: separators(c)?,
         };
@@ -22,7 +26,11 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("to_nice_json", |v, c| {
         let style = Json {
             indent: indent(c, 0, Some("    "))?,
-            key_order: if c.flag_or_none(1, "sort_keys")?.unwrap_or(true) { KeyOrder::AsStrings } else { KeyOrder::Insertion },
+            key_order: if c.flag_or_none(1, "sort_keys")?.unwrap_or(true) {
+                KeyOrder::AsStrings
+            } else {
+                KeyOrder::Insertion
+            },
             ascii: flag(c, "ensure_ascii", true)?,
             // Ansible ignores the argument `separators` here.
             separators: Some((",".into(), ": ".into())),
@@ -30,9 +38,19 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
         Ok(Value::from(style.text(v)))
     }),
     ("tojson", |v, c| {
-        let style = Json { indent: indent(c, 0, None)?, key_order: KeyOrder::AsValues, ascii: true, separators: None };
+        let style = Json {
+            indent: indent(c, 0, None)?,
+            key_order: KeyOrder::AsValues,
+            ascii: true,
+            separators: None,
+        };
         let text = style.text(v);
-        Ok(Value::from(text.replace('<', "\\u003c").replace('>', "\\u003e").replace('&', "\\u0026").replace('\'', "\\u0027")))
+        Ok(Value::from(
+            text.replace('<', "\\u003c")
+                .replace('>', "\\u003e")
+                .replace('&', "\\u0026")
+                .replace('\'', "\\u0027"),
+        ))
     }),
 ];
 
@@ -44,10 +62,15 @@ fn indent(call: &Call, position: usize, default: Option<&str>) -> Result<Option<
         None => return Ok(default.map(str::to_owned)),
         Some(Value::Null) => return Ok(None),
         Some(Value::Str(text)) => (text.to_string(), 1),
-        Some(_) => (" ".into(), call.int(position, "indent")?.and_then(|count| count.try_into().ok()).unwrap_or(0)),
+        Some(_) => (
+            " ".into(),
+            call.int(position, "indent")?.and_then(|count| count.try_into().ok()).unwrap_or(0),
+        ),
     };
     match unit.len() * count {
-        length if length > MAX_INDENT => Err(refuse(format!("an indentation of {length} is more than a thousand"))),
+        length if length > MAX_INDENT => {
+            Err(refuse(format!("an indentation of {length} is more than a thousand")))
+        }
         _ => Ok(Some(unit.repeat(count))),
     }
 }
@@ -106,25 +129,42 @@ impl Json {
             Value::Int(i) => out.push_str(&i.to_string()),
             Value::Str(digits) if value.as_big_integer().is_some() => out.push_str(digits),
             Value::Float(f) if f.is_nan() => out.push_str("NaN"),
-            Value::Float(f) if f.is_infinite() => out.push_str(if *f > 0.0 { "Infinity" } else { "-Infinity" }),
+            Value::Float(f) if f.is_infinite() => {
+                out.push_str(if *f > 0.0 { "Infinity" } else { "-Infinity" })
+            }
             Value::Float(f) => out.push_str(&python_float(*f)),
             Value::List(l) => self.all(l.iter().map(|v| (None, v)), ('[', ']'), depth, out),
             Value::Map(m) => {
                 let mut pairs: Vec<_> = m.iter().collect();
                 match self.key_order {
                     KeyOrder::Insertion => {}
-                    KeyOrder::AsValues if m.keys().all(|k| k.python_type() != "str") => pairs.sort_by(|a, b| order(a.0, b.0)),
-                    KeyOrder::AsValues | KeyOrder::AsStrings => pairs.sort_by_cached_key(|(k, _)| key(k)),
+                    KeyOrder::AsValues if m.keys().all(|k| k.python_type() != "str") => {
+                        pairs.sort_by(|a, b| order(a.0, b.0))
+                    }
+                    KeyOrder::AsValues | KeyOrder::AsStrings => {
+                        pairs.sort_by_cached_key(|(k, _)| key(k))
+                    }
                 }
                 self.all(pairs.into_iter().map(|(k, v)| (Some(key(k)), v)), ('{', '}'), depth, out);
             }
-            _ if let Some(text) = Temporal::from_data(value).and_then(|temporal| temporal.isoformat("T", "auto")) => self.quote(&text, out),
+            _ if let Some(text) =
+                Temporal::from_data(value).and_then(|temporal| temporal.isoformat("T", "auto")) =>
+            {
+                self.quote(&text, out)
+            }
             other => self.quote(&other.to_string(), out),
         }
     }
 
-    /// Writes the entries of an array or object between the brackets `marks`, with separators and indentation.
-    fn all<'a>(&self, entries: impl Iterator<Item = (Option<String>, &'a Value)>, marks: (char, char), depth: usize, out: &mut String) {
+    /// Writes the entries of an array or object between the brackets `marks`, with separators and
+    /// indentation.
+    fn all<'a>(
+        &self,
+        entries: impl Iterator<Item = (Option<String>, &'a Value)>,
+        marks: (char, char),
+        depth: usize,
+        out: &mut String,
+    ) {
         let comma = match (&self.separators, &self.indent) {
             (Some((comma, _)), _) => comma.as_str(),
             (None, Some(_)) => ",",
@@ -168,7 +208,9 @@ impl Json {
                 '\t' => out.push_str("\\t"),
                 '\u{8}' => out.push_str("\\b"),
                 '\u{c}' => out.push_str("\\f"),
-                c if let Some(surrogate) = byte_text::surrogate(c).filter(|_| self.ascii) => out.push_str(&format!("\\u{surrogate:04x}")),
+                c if let Some(surrogate) = byte_text::surrogate(c).filter(|_| self.ascii) => {
+                    out.push_str(&format!("\\u{surrogate:04x}"))
+                }
                 c if (c as u32) < 0x20 || (self.ascii && c > '~') => {
                     for unit in c.encode_utf16(&mut [0; 2]) {
                         out.push_str(&format!("\\u{unit:04x}"));

@@ -10,10 +10,12 @@ use minijinja::Error;
 use protocol::value::Value;
 use std::sync::Arc;
 
-pub(crate) const FILTERS: &[(&str, DataFilter)] = &[("register_secret", register_secret), ("mask_secrets", mask_secrets)];
+pub(crate) const FILTERS: &[(&str, DataFilter)] =
+    &[("register_secret", register_secret), ("mask_secrets", mask_secrets)];
 
 fn running_frame() -> Result<Arc<Frame>, Error> {
-    Frame::running().ok_or_else(|| refuse("secrets are only available while a template is rendered"))
+    Frame::running()
+        .ok_or_else(|| refuse("secrets are only available while a template is rendered"))
 }
 
 /// Returns the value unchanged, and redacts it in all later output.
@@ -51,6 +53,9 @@ fn mask_secrets(value: &Value, call: &Call) -> Result<Value, Error> {
             limits::text((text.len() / 2).saturating_mul(placeholder.len()))?;
             Ok(Value::from(frame.engine().vault().mask(text, &placeholder)))
         }
-        other => Err(refuse(format!("only a string can be masked, not a value of type {}", other.python_type()))),
+        other => Err(refuse(format!(
+            "only a string can be masked, not a value of type {}",
+            other.python_type()
+        ))),
     }
 }

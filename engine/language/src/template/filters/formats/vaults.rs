@@ -26,7 +26,10 @@ const BEHAVIOURS: [&str; 4] = ["decrypt", "keep_encrypted", "redact", "fail"];
 pub(crate) fn as_wanted(value: &JinjaValue, behaviour: Option<&str>) -> Result<Value, Error> {
     let behaviour = behaviour.unwrap_or(BEHAVIOURS[0]);
     if !BEHAVIOURS.contains(&behaviour) {
-        return Err(refuse(format!("The vault parameter must be one of {}", BEHAVIOURS.join(", "))));
+        return Err(refuse(format!(
+            "The vault parameter must be one of {}",
+            BEHAVIOURS.join(", ")
+        )));
     }
     if behaviour == "decrypt" {
         return argument(value).map(without_omitted);
@@ -43,25 +46,32 @@ pub(crate) fn as_wanted(value: &JinjaValue, behaviour: Option<&str>) -> Result<V
 fn repeats_secret(value: &Value) -> bool {
     const MIN_SECRET_BYTES: usize = 4;
     let within = |text: &str| {
-        let known = Frame::running().map(|frame| frame.engine().vault().within(text)).unwrap_or_default();
+        let known =
+            Frame::running().map(|frame| frame.engine().vault().within(text)).unwrap_or_default();
         known.iter().any(|secret| secret.len() >= MIN_SECRET_BYTES || secret.as_ref() == text)
     };
     taint::current().secret && value.as_str().is_some_and(within)
 }
 
-/// Applies `keep_encrypted`, `redact` or `fail` to each secret in a value; `secret` is true inside a secret container.
+/// Applies `keep_encrypted`, `redact` or `fail` to each secret in a value; `secret` is true inside
+/// a secret container.
 fn apply_vault_behaviour(value: &Value, behaviour: &str, secret: bool) -> Result<Value, Error> {
     match value {
         Value::Secret(hidden) => match (hidden.sealed(), behaviour) {
             (Some(_), "keep_encrypted") => Ok(value.clone()),
             _ => apply_vault_behaviour(hidden.reveal(), behaviour, true),
         },
-        Value::List(items) => {
-            items.iter().map(|item| apply_vault_behaviour(item, behaviour, secret)).collect::<Result<Vec<_>, _>>().map(Value::list)
-        }
+        Value::List(items) => items
+            .iter()
+            .map(|item| apply_vault_behaviour(item, behaviour, secret))
+            .collect::<Result<Vec<_>, _>>()
+            .map(Value::list),
         Value::Map(map) => {
             let pairs = map.iter().map(|(key, item)| {
-                Ok((apply_vault_behaviour(key, behaviour, secret && key.has_secret())?, apply_vault_behaviour(item, behaviour, secret)?))
+                Ok((
+                    apply_vault_behaviour(key, behaviour, secret && key.has_secret())?,
+                    apply_vault_behaviour(item, behaviour, secret)?,
+                ))
             });
             pairs.collect::<Result<Map, Error>>().map(Value::from)
         }
@@ -71,7 +81,8 @@ fn apply_vault_behaviour(value: &Value, behaviour: &str, secret: bool) -> Result
         _ if behaviour == "redact" => Ok("<redacted>".into()),
         _ if behaviour == "fail" => Err(refuse("Attempted to dump a vaulted value")),
         _ => {
-            let text = Frame::running().and_then(|frame| frame.engine().vault().sealed(value.as_str()?));
+            let text =
+                Frame::running().and_then(|frame| frame.engine().vault().sealed(value.as_str()?));
             let why = "a secret cannot stay encrypted: it is no encrypted text of its own (`engine vault encrypt-string` makes one)";
             text.map(|text| value.clone().into_sealed(text)).ok_or_else(|| refuse(why))
         }
@@ -83,7 +94,10 @@ fn apply_vault_behaviour(value: &Value, behaviour: &str, secret: bool) -> Result
 fn sealed(value: &Value, call: &Call) -> Result<Value, Error> {
     let secret = secret(call, [2, 4])?;
     let Value::Str(plain) = value else {
-        return Err(refuse(format!("Can only vault strings, instead we got <class '{}'>.", value.python_type())));
+        return Err(refuse(format!(
+            "Can only vault strings, instead we got <class '{}'>.",
+            value.python_type()
+        )));
     };
     if call.flag(3, "wrap_object")? {
         taint::mark_secret();
@@ -96,7 +110,8 @@ fn sealed(value: &Value, call: &Call) -> Result<Value, Error> {
     if salt.is_none() {
         use_volatile("a random salt");
     }
-    let sealed = vault::seal_with(&byte_text::restored(plain), &secret, salt.as_deref().map(str::as_bytes));
+    let sealed =
+        vault::seal_with(&byte_text::restored(plain), &secret, salt.as_deref().map(str::as_bytes));
     sealed.map(Value::from).map_err(|e| refuse(format!("Unable to encrypt: {}", e.summary)))
 }
 
@@ -105,7 +120,10 @@ fn sealed(value: &Value, call: &Call) -> Result<Value, Error> {
 fn opened(value: &Value, call: &Call) -> Result<Value, Error> {
     let secret = secret(call, [1, 2])?;
     let Value::Str(text) = value else {
-        return Err(refuse(format!("Vault should be in the form of a string, instead we got <class '{}'>.", value.python_type())));
+        return Err(refuse(format!(
+            "Vault should be in the form of a string, instead we got <class '{}'>.",
+            value.python_type()
+        )));
     };
     if !vault::is_encrypted(text.as_bytes()) {
         return Ok(value.clone());
@@ -130,7 +148,10 @@ fn secret(call: &Call, positions: [usize; 2]) -> Result<Secret, Error> {
             password.as_bytes().to_vec()
         }
         other => {
-            return Err(refuse(format!("Secret passed is required to be a string, instead we got <class '{}'>.", other.python_type())));
+            return Err(refuse(format!(
+                "Secret passed is required to be a string, instead we got <class '{}'>.",
+                other.python_type()
+            )));
         }
     };
     let id = call.text(positions[0], "vault_id")?.or(call.text(positions[1], "vaultid")?);

@@ -25,8 +25,10 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
 ];
 
 /// The filters that can keep vault-encrypted strings encrypted.
-pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] =
-    &[("to_yaml", |_, c| yaml_text(c, 2, None)), ("to_nice_yaml", |_, c| yaml_text(c, c.int(0, "indent")?.unwrap_or(4), Some(false)))];
+pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[
+    ("to_yaml", |_, c| yaml_text(c, 2, None)),
+    ("to_nice_yaml", |_, c| yaml_text(c, c.int(0, "indent")?.unwrap_or(4), Some(false))),
+];
 
 /// The keyword arguments of PyYAML's dumper.
 const DUMPER_ARGUMENTS: [&str; 13] = [
@@ -47,16 +49,26 @@ const DUMPER_ARGUMENTS: [&str; 13] = [
 
 /// Serialises the filter's input. `indent` and `flow_style` are the filter's defaults.
 fn yaml_text(call: &Call, indent: i64, flow_style: Option<bool>) -> Result<JinjaValue, Error> {
-    if let Some((name, _)) = call.named.iter().find(|(name, _)| !DUMPER_ARGUMENTS.contains(&name.as_str()) && name != "vault_behavior") {
-        return Err(refuse(format!("there is no argument '{name}': got an unexpected keyword argument")));
+    if let Some((name, _)) = call
+        .named
+        .iter()
+        .find(|(name, _)| !DUMPER_ARGUMENTS.contains(&name.as_str()) && name != "vault_behavior")
+    {
+        return Err(refuse(format!(
+            "there is no argument '{name}': got an unexpected keyword argument"
+        )));
     }
     let mut value = as_wanted(&call.value, call.text(usize::MAX, "vault_behavior")?.as_deref())?;
     let layout = writer::Layout {
         indent: call.int(usize::MAX, "indent")?.unwrap_or(indent).try_into().unwrap_or(2),
         width: call.int(usize::MAX, "width")?.unwrap_or(80).try_into().unwrap_or(-1),
         sort_keys: flag(call, "sort_keys", true)?,
-        flow_style: call.data(usize::MAX, "default_flow_style")?.map_or(flow_style, |given| (given != Value::Null).then(|| given.truthy())),
-        scalar_style: call.text(usize::MAX, "default_style")?.and_then(|style| style.chars().next()),
+        flow_style: call
+            .data(usize::MAX, "default_flow_style")?
+            .map_or(flow_style, |given| (given != Value::Null).then(|| given.truthy())),
+        scalar_style: call
+            .text(usize::MAX, "default_style")?
+            .and_then(|style| style.chars().next()),
         readable_lines: false,
         explicit_start: flag(call, "explicit_start", false)?,
         explicit_end: flag(call, "explicit_end", false)?,
@@ -73,7 +85,9 @@ fn yaml_text(call: &Call, indent: i64, flow_style: Option<bool>) -> Result<Jinja
 }
 
 fn version(call: &Call) -> Result<Option<VersionDirective>, Error> {
-    let Some(given) = call.data(usize::MAX, "version")?.filter(Value::truthy) else { return Ok(None) };
+    let Some(given) = call.data(usize::MAX, "version")?.filter(Value::truthy) else {
+        return Ok(None);
+    };
     let minor = match given.as_list() {
         Some([Value::Int(1), Value::Int(1)]) => 1,
         Some([Value::Int(1), Value::Int(2)]) => 2,
@@ -84,7 +98,9 @@ fn version(call: &Call) -> Result<Option<VersionDirective>, Error> {
     let mut input = source.as_bytes();
     let mut parser = libyaml_safer::Parser::new();
     parser.set_input_string(&mut input);
-    Ok(libyaml_safer::Document::load(&mut parser).map_err(|e| refuse(e.to_string()))?.version_directive)
+    Ok(libyaml_safer::Document::load(&mut parser)
+        .map_err(|e| refuse(e.to_string()))?
+        .version_directive)
 }
 
 /// Parses a YAML stream into one value per document.

@@ -1,4 +1,5 @@
-//! Finds the lists and dictionaries that a template value contains more than once. Ansible writes these with anchors and aliases.
+//! Finds the lists and dictionaries that a template value contains more than once. Ansible writes
+//! these with anchors and aliases.
 
 use crate::template::values::containers::{Dict, List};
 use crate::template::values::convert::data;
@@ -16,7 +17,8 @@ struct Search {
     shared: HashSet<usize>,
 }
 
-/// Makes the parts of `converted` that come from the same object in `original` share one allocation, and returns their addresses.
+/// Makes the parts of `converted` that come from the same object in `original` share one
+/// allocation, and returns their addresses.
 pub(super) fn share_repeated(original: &JinjaValue, converted: &mut Value) -> HashSet<usize> {
     let mut search = Search::default();
     search.visit(original, converted);
@@ -25,23 +27,39 @@ pub(super) fn share_repeated(original: &JinjaValue, converted: &mut Value) -> Ha
 
 impl Search {
     fn visit(&mut self, original: &JinjaValue, converted: &mut Value) {
-        let (list, dict) = (original.downcast_object_ref::<List>(), original.downcast_object_ref::<Dict>());
-        let Some(identity) = list.map(|list| (&raw const *list).addr()).or(dict.map(|dict| (&raw const *dict).addr())) else { return };
+        let (list, dict) =
+            (original.downcast_object_ref::<List>(), original.downcast_object_ref::<Dict>());
+        let Some(identity) = list
+            .map(|list| (&raw const *list).addr())
+            .or(dict.map(|dict| (&raw const *dict).addr()))
+        else {
+            return;
+        };
         if let Some(first) = self.visited.get(&identity).filter(|first| *first == converted) {
             *converted = first.clone();
             self.shared.extend(address(first));
             return;
         }
-        // Ansible copies a literal each time it is read, so literals never repeat. Their entries are all ready from the start.
-        let slots = list.map(List::slots).or_else(|| Some(dict?.slots().into_iter().map(|(_, slot)| slot).collect())).unwrap_or_default();
-        let is_literal = !slots.is_empty() && slots.iter().all(|slot| matches!(slot, LazyValue::Ready(_)));
+        // Ansible copies a literal each time it is read, so literals never repeat. Their entries
+        // are all ready from the start.
+        let slots = list
+            .map(List::slots)
+            .or_else(|| Some(dict?.slots().into_iter().map(|(_, slot)| slot).collect()))
+            .unwrap_or_default();
+        let is_literal =
+            !slots.is_empty() && slots.iter().all(|slot| matches!(slot, LazyValue::Ready(_)));
         match (dict, &mut *converted) {
             (None, Value::List(items)) if slots.len() == items.len() => {
-                slots.iter().zip(Arc::make_mut(items)).for_each(|(slot, item)| self.visit_slot(slot, item));
+                slots
+                    .iter()
+                    .zip(Arc::make_mut(items))
+                    .for_each(|(slot, item)| self.visit_slot(slot, item));
             }
             (Some(dict), Value::Map(map)) => {
                 for (key, slot) in dict.slots() {
-                    if let Some(item) = data(&key).ok().and_then(|key| Arc::make_mut(map).get_mut(&key)) {
+                    if let Some(item) =
+                        data(&key).ok().and_then(|key| Arc::make_mut(map).get_mut(&key))
+                    {
                         self.visit_slot(&slot, item);
                     }
                 }

@@ -33,7 +33,12 @@ impl Address {
             Ok(IpAddr::V6(a)) if is_v6 => a.into(),
             _ => address.parse().ok().filter(|_| !address.starts_with('+'))?,
         };
-        let mut parsed = Address { is_v6, value, prefix: if is_v6 { 128 } else { 32 }, is_bare: suffix.is_none() };
+        let mut parsed = Address {
+            is_v6,
+            value,
+            prefix: if is_v6 { 128 } else { 32 },
+            is_bare: suffix.is_none(),
+        };
         if let Some(suffix) = suffix {
             parsed.prefix = suffix.trim().parse().ok().or_else(|| parsed.prefix_of_mask(suffix))?;
         }
@@ -42,7 +47,8 @@ impl Address {
 
     /// Parses an address, or a network without host bits, as Python's `ip_network` does.
     pub(crate) fn parse_strict(text: &str) -> Option<Address> {
-        Address::parse(text).filter(|address| text.contains(['.', ':']) && address.value == address.first())
+        Address::parse(text)
+            .filter(|address| text.contains(['.', ':']) && address.value == address.first())
     }
 
     fn prefix_of_mask(&self, mask: &str) -> Option<u32> {
@@ -51,7 +57,10 @@ impl Address {
 
     /// Returns the prefix length for which this address is the netmask, or else the hostmask.
     fn as_mask(&self) -> Option<u32> {
-        let find = |mask: fn(&Address) -> u128| (0..=self.bits()).find(|prefix| mask(&Address { prefix: *prefix, ..*self }) == self.value);
+        let find = |mask: fn(&Address) -> u128| {
+            (0..=self.bits())
+                .find(|prefix| mask(&Address { prefix: *prefix, ..*self }) == self.value)
+        };
         find(Address::mask).or_else(|| find(Address::host_mask))
     }
 
@@ -152,7 +161,10 @@ impl Address {
 
     /// Returns true if the address is in one of these CIDR networks.
     pub(crate) fn is_in(&self, networks: &[&str]) -> bool {
-        networks.iter().filter_map(|n| Address::parse(n)).any(|n| n.holds(&Address { prefix: self.bits(), ..*self }))
+        networks
+            .iter()
+            .filter_map(|n| Address::parse(n))
+            .any(|n| n.holds(&Address { prefix: self.bits(), ..*self }))
     }
 
     pub(crate) fn is_loopback(&self) -> bool {
@@ -167,7 +179,8 @@ impl Address {
         self.is_in(&["169.254.0.0/16", "fe80::/10"])
     }
 
-    /// Returns true if IANA's special-purpose address registries list the address as not globally reachable.
+    /// Returns true if IANA's special-purpose address registries list the address as not globally
+    /// reachable.
     pub(crate) fn is_private(&self) -> bool {
         let v4 = [
             "0.0.0.0/8",
@@ -182,12 +195,32 @@ impl Address {
             "203.0.113.0/24",
             "240.0.0.0/4",
         ];
-        let v6 = ["::/128", "::ffff:0:0/96", "64:ff9b:1::/48", "100::/64", "2001::/23", "2001:db8::/32", "2002::/16", "fc00::/7"];
-        let exceptions = ["192.0.0.9", "192.0.0.10", "2001:1::1", "2001:1::2", "2001:3::/32", "2001:4:112::/48", "2001:20::/27"];
-        self.is_loopback() || self.is_link_local() || (self.is_in(&v4) || self.is_in(&v6)) && !self.is_in(&exceptions)
+        let v6 = [
+            "::/128",
+            "::ffff:0:0/96",
+            "64:ff9b:1::/48",
+            "100::/64",
+            "2001::/23",
+            "2001:db8::/32",
+            "2002::/16",
+            "fc00::/7",
+        ];
+        let exceptions = [
+            "192.0.0.9",
+            "192.0.0.10",
+            "2001:1::1",
+            "2001:1::2",
+            "2001:3::/32",
+            "2001:4:112::/48",
+            "2001:20::/27",
+        ];
+        self.is_loopback()
+            || self.is_link_local()
+            || (self.is_in(&v4) || self.is_in(&v6)) && !self.is_in(&exceptions)
     }
 
-    /// Returns true for a globally reachable unicast address that is neither a netmask nor a hostmask.
+    /// Returns true for a globally reachable unicast address that is neither a netmask nor a
+    /// hostmask.
     pub(crate) fn is_public(&self) -> bool {
         !self.is_private() && !self.is_multicast() && self.as_mask().is_none()
     }

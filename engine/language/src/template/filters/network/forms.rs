@@ -15,10 +15,15 @@ pub(crate) fn usable_range(value: &Value, _: &Call) -> Result<Value, Error> {
     let a = network::needed(value)?;
     let (first, last) = (a.first(), a.last());
     if last - first >= MAX_LISTED_ADDRESSES {
-        return Err(refuse(format!("{value} has more than {MAX_LISTED_ADDRESSES} addresses, too many to list")));
+        return Err(refuse(format!(
+            "{value} has more than {MAX_LISTED_ADDRESSES} addresses, too many to list"
+        )));
     }
     let addresses: Vec<Value> = (first..=last).map(|n| Value::from(a.written(n))).collect();
-    Ok(Value::map([("number_of_ips", Value::from(addresses.len())), ("usable_ips", Value::list(addresses))]))
+    Ok(Value::map([
+        ("number_of_ips", Value::from(addresses.len())),
+        ("usable_ips", Value::list(addresses)),
+    ]))
 }
 
 /// Returns the first bits of an address, or the last bits if the amount is negative, grouped as in
@@ -55,6 +60,8 @@ pub(crate) fn ipv6form(value: &Value, call: &Call) -> Result<Value, Error> {
         Some("expand") => groups.map(|g| format!("{g:04x}")).collect::<Vec<_>>().join(":"),
         Some("x509") => groups.map(|g| format!("{g:x}")).collect::<Vec<_>>().join(":"),
         Some("compress") | None => a.host(),
-        Some(other) => return Err(refuse(format!("ipv6form knows compress, expand and x509, not {other}"))),
+        Some(other) => {
+            return Err(refuse(format!("ipv6form knows compress, expand and x509, not {other}")));
+        }
     }))
 }

@@ -18,7 +18,8 @@ fn bytes(text: &str) -> Option<[u8; 6]> {
         6 => 2,
         _ => return None,
     };
-    let fits = |g: &&str| !g.is_empty() && g.len() <= width && g.bytes().all(|b| b.is_ascii_hexdigit());
+    let fits =
+        |g: &&str| !g.is_empty() && g.len() <= width && g.bytes().all(|b| b.is_ascii_hexdigit());
     if !groups.iter().all(fits) || (width == 12 && text.len() != 12) {
         return None;
     }
@@ -49,7 +50,11 @@ pub(crate) fn hwaddr(value: &Value, call: &Call) -> Result<Value, Error> {
         "pgsql" | "postgresql" | "psql" => Value::from(joined(":", 6)),
         "win" | "eui48" => Value::from(joined("-", 2).to_uppercase()),
         "bare" => Value::from(joined("", 2).to_uppercase()),
-        other => return Err(refuse(format!("hwaddr has no style `{other}` (bare, bool, int, cisco, eui48, linux, pgsql, unix, win)"))),
+        other => {
+            return Err(refuse(format!(
+                "hwaddr has no style `{other}` (bare, bool, int, cisco, eui48, linux, pgsql, unix, win)"
+            )));
+        }
     })
 }
 
@@ -58,7 +63,8 @@ pub(crate) fn hwaddr(value: &Value, call: &Call) -> Result<Value, Error> {
 pub(crate) fn slaac(value: &Value, call: &Call) -> Result<Value, Error> {
     let Some(network) = parsed(value).filter(|a| a.is_v6) else { return Ok(Value::Bool(false)) };
     let given = call.needs(0, "query")?.to_string();
-    let [a, b, c, d, e, f] = bytes(&given).ok_or_else(|| refuse(format!("{given} is no hardware address")))?;
+    let [a, b, c, d, e, f] =
+        bytes(&given).ok_or_else(|| refuse(format!("{given} is no hardware address")))?;
     let host = u64::from_be_bytes([a ^ 2, b, c, 0xff, 0xfe, d, e, f]);
     let sum = Address { value: network.first(), ..network }.moved(host.into());
     Ok(Value::from(sum.map_or(needed(value)?.host(), |s| s.host())))

@@ -37,30 +37,42 @@ pub(crate) fn answer(a: &Address, original: &str, query: &str) -> Result<Value, 
         "" => Value::from(a.to_string()),
         "address" | "ip" => text(host.or(a.is_v6.then_some(a)).map(Address::host)),
         "host" => text(host.map(Address::with_prefix)),
-        "address/prefix" | "host/prefix" | "gateway" | "gw" | "hostnet" | "router" => {
-            or_false(host.filter(|_| a.host_mask() <= 1 || a.value != a.last()).map(Address::with_prefix))
-        }
+        "address/prefix" | "host/prefix" | "gateway" | "gw" | "hostnet" | "router" => or_false(
+            host.filter(|_| a.host_mask() <= 1 || a.value != a.last()).map(Address::with_prefix),
+        ),
         "ip/prefix" => text(host_in_network.map(Address::with_prefix)),
-        "ip_netmask" => text(host_in_network.map(|h| format!("{} {}", h.host(), h.written(h.mask())))),
-        "first_usable" | "last_usable" | "range_usable" | "next_usable" | "previous_usable" if a.is_bare => {
+        "ip_netmask" => {
+            text(host_in_network.map(|h| format!("{} {}", h.host(), h.written(h.mask()))))
+        }
+        "first_usable" | "last_usable" | "range_usable" | "next_usable" | "previous_usable"
+            if a.is_bare =>
+        {
             return Err(refuse(format!("Not a network address: {a}")));
         }
         "cidr" => Value::from(a.with_prefix()),
         "net" => text(a.is_network().then(|| a.subnet())),
         "subnet" | "network/prefix" => Value::from(a.subnet()),
         "network" | "network_id" => Value::from(a.written(a.first())),
-        "network_netmask" => Value::from(format!("{} {}", a.written(a.first()), a.written(a.mask()))),
-        "network_wildcard" => Value::from(format!("{} {}", a.written(a.first()), a.written(a.host_mask()))),
+        "network_netmask" => {
+            Value::from(format!("{} {}", a.written(a.first()), a.written(a.mask())))
+        }
+        "network_wildcard" => {
+            Value::from(format!("{} {}", a.written(a.first()), a.written(a.host_mask())))
+        }
         "netmask" => Value::from(a.written(a.mask())),
         "hostmask" | "wildcard" => Value::from(a.written(a.host_mask())),
         "prefix" => Value::from(i64::from(a.prefix)),
         "broadcast" => text((a.host_mask() > 1).then(|| a.written(a.last()))),
         "peer" => Value::from(peer(a)?),
-        "size" => Value::integer(&(BigUint::from(a.host_mask()) + 1u8).to_string()).unwrap_or_default(),
+        "size" => {
+            Value::integer(&(BigUint::from(a.host_mask()) + 1u8).to_string()).unwrap_or_default()
+        }
         "size_usable" => number(a.usable().map_or(0, |(from, to)| to - from + 1)),
         "first_usable" => text(a.usable().map(|(from, _)| a.written(from))),
         "last_usable" => text(a.usable().map(|(_, to)| a.written(to))),
-        "range_usable" => text(a.usable().map(|(from, to)| format!("{}-{}", a.written(from), a.written(to)))),
+        "range_usable" => {
+            text(a.usable().map(|(from, to)| format!("{}-{}", a.written(from), a.written(to))))
+        }
         "next_usable" => text(beside(a, 1)),
         "previous_usable" => text(beside(a, -1)),
         "type" => Value::str(if a.is_network() { "network" } else { "address" }),
@@ -72,7 +84,10 @@ pub(crate) fn answer(a: &Address, original: &str, query: &str) -> Result<Value, 
         "6to4" if a.is_v6 => or_false(a.is_in(&["2002::/16"]).then(|| original.into())),
         "6to4" => {
             let is_host = !a.is_network() && (a.is_public() || a.is_private());
-            or_false(is_host.then(|| format!("2002:{:04x}:{:04x}::1/48", a.value >> 16, a.value & 0xffff)))
+            or_false(
+                is_host
+                    .then(|| format!("2002:{:04x}:{:04x}::1/48", a.value >> 16, a.value & 0xffff)),
+            )
         }
         "wrap" if a.is_v6 => Value::from(wrapped(a)),
         "ipv4" if a.is_v6 => or_false(as_v4(a)),
@@ -93,10 +108,19 @@ pub(crate) fn answer(a: &Address, original: &str, query: &str) -> Result<Value, 
 /// (returns the address if the network contains it, otherwise null).
 fn index_or_network_query(a: &Address, original: &str, query: &str) -> Result<Value, Error> {
     if let Ok(index) = query.parse::<i64>() {
-        return Ok(or_false(if a.host_mask() == 0 { Some(a.to_string()) } else { a.nth(index).map(|n| n.with_prefix()) }));
+        return Ok(or_false(if a.host_mask() == 0 {
+            Some(a.to_string())
+        } else {
+            a.nth(index).map(|n| n.with_prefix())
+        }));
     }
-    let network = Address::parse(query).ok_or_else(|| refuse(format!("ipaddr has no query `{query}`, and it is no network")))?;
-    Ok(if network.holds(&Address { prefix: a.prefix, ..*a }) { Value::str(original) } else { Value::Null })
+    let network = Address::parse(query)
+        .ok_or_else(|| refuse(format!("ipaddr has no query `{query}`, and it is no network")))?;
+    Ok(if network.holds(&Address { prefix: a.prefix, ..*a }) {
+        Value::str(original)
+    } else {
+        Value::Null
+    })
 }
 
 /// Returns the address plus `by`, if that is a usable host address of its network.
@@ -118,14 +142,20 @@ fn peer(a: &Address) -> Result<String, Error> {
 /// Converts an IPv4-mapped or IPv4-compatible IPv6 address.
 fn as_v4(a: &Address) -> Option<String> {
     let fits = matches!(a.value >> 32, 0 | 0xffff) && a.prefix >= 96;
-    let v4 = Address { is_v6: false, value: a.value & 0xffff_ffff, prefix: a.prefix.saturating_sub(96), is_bare: false };
+    let v4 = Address {
+        is_v6: false,
+        value: a.value & 0xffff_ffff,
+        prefix: a.prefix.saturating_sub(96),
+        is_bare: false,
+    };
     fits.then(|| v4.with_prefix())
 }
 
 /// Returns the address's reverse DNS name, under `in-addr.arpa.` or `ip6.arpa.`.
 fn reverse_name(a: &Address) -> String {
     if a.is_v6 {
-        let digits = (0..32).map(|i| format!("{:x}.", (a.value >> (4 * i)) & 15)).collect::<String>();
+        let digits =
+            (0..32).map(|i| format!("{:x}.", (a.value >> (4 * i)) & 15)).collect::<String>();
         return format!("{digits}ip6.arpa.");
     }
     let parts = (0..4).map(|i| format!("{}.", (a.value >> (8 * i)) & 255)).collect::<String>();

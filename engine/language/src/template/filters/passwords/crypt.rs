@@ -1,4 +1,5 @@
-//! The hashes of crypt(3): MD5 (Kamp 1994) and SHA-2 (Drepper, "Unix crypt using SHA-256 and SHA-512", 2008).
+//! The hashes of crypt(3): MD5 (Kamp 1994) and SHA-2 (Drepper, "Unix crypt using SHA-256 and
+//! SHA-512", 2008).
 
 use md5::{Digest, Md5};
 use protocol::byte_text;
@@ -31,7 +32,13 @@ fn repeat_to_length(bytes: &[u8], length: usize) -> Vec<u8> {
 ///
 /// The default is 656,000 rounds. `ring` has no generic code, so this is fast even if this crate is
 /// built without optimisation.
-pub(crate) fn sha(algorithm: &'static Algorithm, ident: &str, password: &str, salt: &str, rounds: u32) -> String {
+pub(crate) fn sha(
+    algorithm: &'static Algorithm,
+    ident: &str,
+    password: &str,
+    salt: &str,
+    rounds: u32,
+) -> String {
     let digest = |bytes: &[u8]| ring::digest::digest(algorithm, bytes);
     let (key, salt_bytes) = (&byte_text::restored(password)[..], salt.as_bytes());
     let b = digest(&[key, salt_bytes, key].concat());
@@ -43,9 +50,13 @@ pub(crate) fn sha(algorithm: &'static Algorithm, ident: &str, password: &str, sa
     }
     let mut a = digest(&start);
     let p = repeat_to_length(digest(&key.repeat(key.len())).as_ref(), key.len());
-    let s = repeat_to_length(digest(&salt_bytes.repeat(16 + usize::from(a.as_ref()[0]))).as_ref(), salt.len());
+    let s = repeat_to_length(
+        digest(&salt_bytes.repeat(16 + usize::from(a.as_ref()[0]))).as_ref(),
+        salt.len(),
+    );
     for round in 0..rounds {
-        let (first, last) = if round & 1 == 1 { (&p[..], a.as_ref()) } else { (a.as_ref(), &p[..]) };
+        let (first, last) =
+            if round & 1 == 1 { (&p[..], a.as_ref()) } else { (a.as_ref(), &p[..]) };
         let mut hash = Context::new(algorithm);
         hash.update(first);
         if round % 3 != 0 {

@@ -18,8 +18,9 @@ enum Charset {
 /// The code points of bytes 0x80 to 0x9f in Windows-1252 (encoding.spec.whatwg.org). Zero means
 /// undefined.
 const WINDOWS_1252: [u16; 32] = [
-    0x20ac, 0, 0x201a, 0x0192, 0x201e, 0x2026, 0x2020, 0x2021, 0x02c6, 0x2030, 0x0160, 0x2039, 0x0152, 0, 0x017d, 0, 0, 0x2018, 0x2019,
-    0x201c, 0x201d, 0x2022, 0x2013, 0x2014, 0x02dc, 0x2122, 0x0161, 0x203a, 0x0153, 0, 0x017e, 0x0178,
+    0x20ac, 0, 0x201a, 0x0192, 0x201e, 0x2026, 0x2020, 0x2021, 0x02c6, 0x2030, 0x0160, 0x2039,
+    0x0152, 0, 0x017d, 0, 0, 0x2018, 0x2019, 0x201c, 0x201d, 0x2022, 0x2013, 0x2014, 0x02dc,
+    0x2122, 0x0161, 0x203a, 0x0153, 0, 0x017e, 0x0178,
 ];
 
 fn named(name: &str) -> Result<Charset, Error> {
@@ -66,7 +67,12 @@ impl OnError {
 
 impl Charset {
     fn is_marked(&self) -> bool {
-        matches!(self, Charset::Utf8 { marked: true } | Charset::Utf16 { marked: true, .. } | Charset::Utf32 { marked: true, .. })
+        matches!(
+            self,
+            Charset::Utf8 { marked: true }
+                | Charset::Utf16 { marked: true, .. }
+                | Charset::Utf32 { marked: true, .. }
+        )
     }
 
     /// Appends a character's bytes. Returns `None` if the encoding cannot represent the character.
@@ -76,15 +82,28 @@ impl Charset {
             _ if byte_text::surrogate(c).is_some() => return None,
             Charset::Utf8 { .. } => out.extend(c.encode_utf8(&mut [0; 4]).bytes()),
             Charset::Utf16 { big, .. } => {
-                out.extend(c.encode_utf16(&mut [0; 2]).iter().flat_map(|unit| if *big { unit.to_be_bytes() } else { unit.to_le_bytes() }));
+                out.extend(
+                    c.encode_utf16(&mut [0; 2]).iter().flat_map(|unit| {
+                        if *big { unit.to_be_bytes() } else { unit.to_le_bytes() }
+                    }),
+                );
             }
-            Charset::Utf32 { big, .. } => out.extend(if *big { u32::from(c).to_be_bytes() } else { u32::from(c).to_le_bytes() }),
+            Charset::Utf32 { big, .. } => out.extend(if *big {
+                u32::from(c).to_be_bytes()
+            } else {
+                u32::from(c).to_le_bytes()
+            }),
             Charset::Latin1 => out.push(byte?),
             Charset::Ascii => out.push(byte.filter(u8::is_ascii)?),
-            Charset::Windows1252 => out.push(match WINDOWS_1252.iter().position(|unit| u32::from(*unit) == u32::from(c) && *unit != 0) {
-                Some(index) => u8::try_from(index + 0x80).ok()?,
-                None => byte.filter(|byte| !(0x80..0xa0).contains(byte))?,
-            }),
+            Charset::Windows1252 => out.push(
+                match WINDOWS_1252
+                    .iter()
+                    .position(|unit| u32::from(*unit) == u32::from(c) && *unit != 0)
+                {
+                    Some(index) => u8::try_from(index + 0x80).ok()?,
+                    None => byte.filter(|byte| !(0x80..0xa0).contains(byte))?,
+                },
+            ),
         }
         Some(())
     }
@@ -94,24 +113,38 @@ impl Charset {
     fn first(&self, bytes: &[u8]) -> (Option<char>, usize) {
         match self {
             Charset::Utf8 { .. } => {
-                let Some(chunk) = bytes[..bytes.len().min(4)].utf8_chunks().next() else { return (None, 1) };
-                chunk.valid().chars().next().map_or((None, chunk.invalid().len()), |c| (Some(c), c.len_utf8()))
+                let Some(chunk) = bytes[..bytes.len().min(4)].utf8_chunks().next() else {
+                    return (None, 1);
+                };
+                chunk
+                    .valid()
+                    .chars()
+                    .next()
+                    .map_or((None, chunk.invalid().len()), |c| (Some(c), c.len_utf8()))
             }
             Charset::Utf16 { big, .. } => {
-                let units = bytes.as_chunks().0.iter().map(|pair| if *big { u16::from_be_bytes(*pair) } else { u16::from_le_bytes(*pair) });
+                let units = bytes.as_chunks().0.iter().map(|pair| {
+                    if *big { u16::from_be_bytes(*pair) } else { u16::from_le_bytes(*pair) }
+                });
                 let first = char::decode_utf16(units).next().and_then(Result::ok);
                 (first, first.map_or(2, |c| 2 * c.len_utf16()))
             }
             Charset::Utf32 { big, .. } => (
-                bytes
-                    .first_chunk()
-                    .and_then(|unit| char::from_u32(if *big { u32::from_be_bytes(*unit) } else { u32::from_le_bytes(*unit) })),
+                bytes.first_chunk().and_then(|unit| {
+                    char::from_u32(if *big {
+                        u32::from_be_bytes(*unit)
+                    } else {
+                        u32::from_le_bytes(*unit)
+                    })
+                }),
                 4,
             ),
             Charset::Ascii => (Some(char::from(bytes[0])).filter(char::is_ascii), 1),
-            Charset::Windows1252 if (0x80..0xa0).contains(&bytes[0]) => {
-                (char::from_u32(WINDOWS_1252[usize::from(bytes[0]) - 0x80].into()).filter(|c| *c != '\0'), 1)
-            }
+            Charset::Windows1252 if (0x80..0xa0).contains(&bytes[0]) => (
+                char::from_u32(WINDOWS_1252[usize::from(bytes[0]) - 0x80].into())
+                    .filter(|c| *c != '\0'),
+                1,
+            ),
             Charset::Latin1 | Charset::Windows1252 => (Some(char::from(bytes[0])), 1),
         }
     }
@@ -148,7 +181,9 @@ pub(crate) fn encode(text: &str, name: &str, on_error: OnError) -> Result<Vec<u8
             OnError::Default if byte_text::surrogate(c).is_some() => {
                 return Err(refuse(format!("binary data cannot be encoded as {name}")));
             }
-            OnError::Default => return Err(refuse(format!("the encoding {name} has no character {c:?}"))),
+            OnError::Default => {
+                return Err(refuse(format!("the encoding {name} has no character {c:?}")));
+            }
         };
         for c in replacement.chars() {
             charset.push(c, &mut out);
@@ -168,8 +203,12 @@ pub(crate) fn decoded(bytes: &[u8], name: &str) -> Result<String, Error> {
 /// Implements `bytes.decode`.
 pub(crate) fn decode(mut bytes: &[u8], name: &str, on_error: OnError) -> Result<String, Error> {
     let charset = match named(name)? {
-        Charset::Utf16 { marked: true, .. } => Charset::Utf16 { big: bytes.starts_with(&[0xfe, 0xff]), marked: true },
-        Charset::Utf32 { marked: true, .. } => Charset::Utf32 { big: bytes.starts_with(&[0, 0, 0xfe, 0xff]), marked: true },
+        Charset::Utf16 { marked: true, .. } => {
+            Charset::Utf16 { big: bytes.starts_with(&[0xfe, 0xff]), marked: true }
+        }
+        Charset::Utf32 { marked: true, .. } => {
+            Charset::Utf32 { big: bytes.starts_with(&[0, 0, 0xfe, 0xff]), marked: true }
+        }
         other => other,
     };
     if charset.is_marked() {
@@ -188,7 +227,9 @@ pub(crate) fn decode(mut bytes: &[u8], name: &str, on_error: OnError) -> Result<
             (Some(c), _) => out.push(c),
             (None, OnError::Ignore) => {}
             (None, OnError::Replace) => out.push(char::REPLACEMENT_CHARACTER),
-            (None, OnError::BackslashReplace) => out.extend(taken.iter().map(|byte| unicode::escape(char::from(*byte)))),
+            (None, OnError::BackslashReplace) => {
+                out.extend(taken.iter().map(|byte| unicode::escape(char::from(*byte))))
+            }
             (None, _) => return Err(refuse(format!("these bytes are no text in {name}"))),
         }
         bytes = rest;

@@ -14,8 +14,15 @@ use sha2::digest::Digest;
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("b64encode", |v, c| {
-        let bytes = charset::encoded(&v.to_string(), &c.text(0, "encoding")?.unwrap_or_else(|| "utf-8".into()))?;
-        Ok(Value::from(if c.flag(1, "urlsafe")? { URL_SAFE.encode(bytes) } else { STANDARD.encode(bytes) }))
+        let bytes = charset::encoded(
+            &v.to_string(),
+            &c.text(0, "encoding")?.unwrap_or_else(|| "utf-8".into()),
+        )?;
+        Ok(Value::from(if c.flag(1, "urlsafe")? {
+            URL_SAFE.encode(bytes)
+        } else {
+            STANDARD.encode(bytes)
+        }))
     }),
     ("b64decode", b64decode),
     ("hash", |v, c| {
@@ -67,12 +74,14 @@ fn b64decode(value: &Value, call: &Call) -> Result<Value, Error> {
     let text = base64_digits(&given);
     // Missing padding is tolerated, unless the input also has invalid characters, in which case it
     // is not base64.
-    let is_foreign = |c: char| !c.is_ascii_alphanumeric() && !c.is_whitespace() && !"+/-_=".contains(c);
+    let is_foreign =
+        |c: char| !c.is_ascii_alphanumeric() && !c.is_whitespace() && !"+/-_=".contains(c);
     if !text.len().is_multiple_of(4) && !given.contains('=') && given.contains(is_foreign) {
         return Err(refuse("this is not base64"));
     }
     let bytes = LENIENT.decode(text).map_err(|e| refuse(format!("this is not base64: {e}")))?;
-    charset::decoded(&bytes, &call.text(0, "encoding")?.unwrap_or_else(|| "utf-8".into())).map(Value::from)
+    charset::decoded(&bytes, &call.text(0, "encoding")?.unwrap_or_else(|| "utf-8".into()))
+        .map(Value::from)
 }
 
 fn bytes_of(value: &Value) -> Vec<u8> {
@@ -81,7 +90,8 @@ fn bytes_of(value: &Value) -> Vec<u8> {
 
 /// Returns the hex digest of the data, using the hash algorithm `name`.
 fn digest(name: &str, data: &[u8]) -> Result<String, Error> {
-    host::formats::digest::hex(name, data).ok_or_else(|| refuse(format!("unsupported hash type {name}")))
+    host::formats::digest::hex(name, data)
+        .ok_or_else(|| refuse(format!("unsupported hash type {name}")))
 }
 
 /// Ansible's namespace for UUIDs.
@@ -91,9 +101,13 @@ const NAMESPACE: &str = "361E6D51-FAEC-444A-9079-341386DA8E2E";
 fn to_uuid(value: &Value, call: &Call) -> Result<Value, Error> {
     let namespace = call.text(0, "namespace")?.unwrap_or_else(|| NAMESPACE.into());
     let digits: String = namespace.chars().filter(|c| *c != '-').collect();
-    let mut bytes: Vec<u8> = (0..digits.len() / 2).filter_map(|i| u8::from_str_radix(digits.get(i * 2..i * 2 + 2)?, 16).ok()).collect();
+    let mut bytes: Vec<u8> = (0..digits.len() / 2)
+        .filter_map(|i| u8::from_str_radix(digits.get(i * 2..i * 2 + 2)?, 16).ok())
+        .collect();
     if bytes.len() != 16 {
-        return Err(refuse(format!("Invalid value '{namespace}' for 'namespace': it is not a UUID")));
+        return Err(refuse(format!(
+            "Invalid value '{namespace}' for 'namespace': it is not a UUID"
+        )));
     }
     bytes.extend(bytes_of(value));
     let mut id = Sha1::digest(&bytes)[..16].to_vec();
@@ -108,7 +122,12 @@ fn percent_encode(text: &str, kept: &str) -> String {
     byte_text::restored(text)
         .into_iter()
         .map(|b| match b {
-            b if b.is_ascii_alphanumeric() || b"-._~".contains(&b) || kept.as_bytes().contains(&b) => char::from(b).to_string(),
+            b if b.is_ascii_alphanumeric()
+                || b"-._~".contains(&b)
+                || kept.as_bytes().contains(&b) =>
+            {
+                char::from(b).to_string()
+            }
             b => format!("%{b:02X}"),
         })
         .collect()

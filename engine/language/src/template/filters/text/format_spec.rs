@@ -58,7 +58,9 @@ impl Spec {
     pub(crate) fn parse(text: &str) -> Result<Spec, Error> {
         const ALIGNMENTS: &str = "<>^=";
         let mut characters = text.chars();
-        let fill = characters.next().filter(|_| characters.as_str().starts_with(|c| ALIGNMENTS.contains(c)));
+        let fill = characters
+            .next()
+            .filter(|_| characters.as_str().starts_with(|c| ALIGNMENTS.contains(c)));
         let rest = &mut if fill.is_some() { characters.as_str() } else { text };
         let spec = Spec {
             fill,
@@ -76,11 +78,18 @@ impl Spec {
             precision: take(rest, ".").map(|_| take_size(rest)).transpose()?,
             kind: take(rest, "bcdeEfFgGnosxX%"),
         };
-        if rest.is_empty() { Ok(spec) } else { Err(refuse(format!("invalid format specifier '{text}'"))) }
+        if rest.is_empty() {
+            Ok(spec)
+        } else {
+            Err(refuse(format!("invalid format specifier '{text}'")))
+        }
     }
 
     fn unsupported(&self, python_type: &str) -> Error {
-        refuse(format!("the format code '{}' is not for a value of type '{python_type}'", self.kind.unwrap_or(' ')))
+        refuse(format!(
+            "the format code '{}' is not for a value of type '{python_type}'",
+            self.kind.unwrap_or(' ')
+        ))
     }
 
     fn fill(&self) -> char {
@@ -92,7 +101,11 @@ impl Spec {
         let padding = |count: usize| limits::repeated(self.fill().encode_utf8(&mut [0; 4]), count);
         Ok(match self.align.unwrap_or(default_align) {
             '<' => format!("{prefix}{body}{}", padding(missing)?),
-            '^' => format!("{}{prefix}{body}{}", padding(missing / 2)?, padding(missing - missing / 2)?),
+            '^' => format!(
+                "{}{prefix}{body}{}",
+                padding(missing / 2)?,
+                padding(missing - missing / 2)?
+            ),
             '=' => format!("{prefix}{}{body}", padding(missing)?),
             _ => format!("{}{prefix}{body}", padding(missing)?),
         })
@@ -102,7 +115,11 @@ impl Spec {
         if !matches!(self.kind, None | Some('s')) {
             return Err(self.unsupported("str"));
         }
-        self.pad("", &text.chars().take(self.precision.unwrap_or(usize::MAX)).collect::<String>(), '<')
+        self.pad(
+            "",
+            &text.chars().take(self.precision.unwrap_or(usize::MAX)).collect::<String>(),
+            '<',
+        )
     }
 
     pub(crate) fn number(&self, value: &JinjaValue) -> Result<String, Error> {
@@ -111,7 +128,9 @@ impl Spec {
             return Err(self.unsupported(python_type(value)));
         }
         match integers::from_jinja(value) {
-            Some(integer) if self.kind.is_some_and(|kind| "eEfFgG%".contains(kind)) => self.float(integers::to_float(&integer)?),
+            Some(integer) if self.kind.is_some_and(|kind| "eEfFgG%".contains(kind)) => {
+                self.float(integers::to_float(&integer)?)
+            }
             Some(integer) => self.integer(&integer),
             None => self.float(f64::try_from(value.clone())?),
         }
@@ -124,22 +143,36 @@ impl Spec {
             Some('o') => (8, "0o"),
             Some('x' | 'X') => (16, "0x"),
             Some('c') => {
-                let character = integer.to_u32().and_then(char::from_u32).ok_or_else(|| refuse("no character has this code"))?;
+                let character = integer
+                    .to_u32()
+                    .and_then(char::from_u32)
+                    .ok_or_else(|| refuse("no character has this code"))?;
                 return self.pad("", &character.to_string(), '>');
             }
             Some(_) => return Err(self.unsupported("int")),
         };
         let digits = integer.magnitude().to_str_radix(radix);
-        let digits = limits::repeated("0", self.precision.unwrap_or(0).saturating_sub(digits.len()))? + &digits;
-        self.assemble(integer.is_negative(), if self.alternate { prefix } else { "" }, &digits, "", if radix == 10 { 3 } else { 4 })
+        let digits =
+            limits::repeated("0", self.precision.unwrap_or(0).saturating_sub(digits.len()))?
+                + &digits;
+        self.assemble(
+            integer.is_negative(),
+            if self.alternate { prefix } else { "" },
+            &digits,
+            "",
+            if radix == 10 { 3 } else { 4 },
+        )
     }
 
     fn float(&self, float: f64) -> Result<String, Error> {
         let precision = self.precision.unwrap_or(6);
         if precision > MAX_FLOAT_PRECISION {
-            return Err(refuse(format!("a float's precision may be at most {MAX_FLOAT_PRECISION}")));
+            return Err(refuse(format!(
+                "a float's precision may be at most {MAX_FLOAT_PRECISION}"
+            )));
         }
-        let (magnitude, suffix) = if self.kind == Some('%') { (float.abs() * 100.0, "%") } else { (float.abs(), "") };
+        let (magnitude, suffix) =
+            if self.kind == Some('%') { (float.abs() * 100.0, "%") } else { (float.abs(), "") };
         let mut text = match self.kind {
             _ if !magnitude.is_finite() => python_float(magnitude),
             None if self.precision.is_none() => python_float(magnitude),
@@ -155,15 +188,23 @@ impl Spec {
         if self.alternate && magnitude.is_finite() && !text.contains('.') {
             text.insert(whole_digits, '.');
         }
-        let is_negative = float.is_sign_negative() && !float.is_nan() && !(self.no_negative_zero && text.parse() == Ok(0.0));
+        let is_negative = float.is_sign_negative()
+            && !float.is_nan()
+            && !(self.no_negative_zero && text.parse() == Ok(0.0));
         text.push_str(suffix);
         self.assemble(is_negative, "", &text[..whole_digits], &text[whole_digits..], 3)
     }
 
-    /// Formats with a number of significant digits. Without a format code, a number in fixed notation keeps one decimal.
+    /// Formats with a number of significant digits. Without a format code, a number in fixed
+    /// notation keeps one decimal.
     fn general(&self, magnitude: f64, digits: usize) -> String {
         let trim = |text: &str| {
-            if self.alternate || !text.contains('.') { text } else { text.trim_end_matches('0').trim_end_matches('.') }.to_owned()
+            if self.alternate || !text.contains('.') {
+                text
+            } else {
+                text.trim_end_matches('0').trim_end_matches('.')
+            }
+            .to_owned()
         };
         let (mantissa, exponent) = scientific(magnitude, digits - 1);
         let decimals = (digits - 1).checked_add_signed(-exponent);
@@ -177,14 +218,25 @@ impl Spec {
     }
 
     /// Joins a number's sign, base prefix, grouped digits and remainder, and pads the result.
-    fn assemble(&self, is_negative: bool, base: &str, digits: &str, remainder: &str, group_size: usize) -> Result<String, Error> {
+    fn assemble(
+        &self,
+        is_negative: bool,
+        base: &str,
+        digits: &str,
+        remainder: &str,
+        group_size: usize,
+    ) -> Result<String, Error> {
         let mut prefix = format!("{}{base}", if is_negative { "-" } else { self.positive_sign });
         let default_align = if self.zero_padded { '=' } else { '>' };
         let mut body = digits.to_owned();
         if let Some(separator) = self.separator.filter(|_| !digits.is_empty()) {
             // Zeros that pad the digits are grouped with them.
             let pads_digits = self.fill() == '0' && self.align.unwrap_or(default_align) == '=';
-            let width = if pads_digits { self.width.saturating_sub(prefix.len() + remainder.len()) } else { 0 };
+            let width = if pads_digits {
+                self.width.saturating_sub(prefix.len() + remainder.len())
+            } else {
+                0
+            };
             body = group(digits, separator, group_size, width);
         }
         body.push_str(remainder);

@@ -6,19 +6,28 @@ use crate::template::values::unicode::is_space;
 use minijinja::Error;
 use protocol::value::Value;
 
-const ENTITIES: [(&str, char); 6] = [("amp", '&'), ("lt", '<'), ("gt", '>'), ("quot", '"'), ("apos", '\''), ("nbsp", '\u{a0}')];
+const ENTITIES: [(&str, char); 6] =
+    [("amp", '&'), ("lt", '<'), ("gt", '>'), ("quot", '"'), ("apos", '\''), ("nbsp", '\u{a0}')];
 /// The length of `#x10ffff;`, with some leading zeros.
 const MAX_ENTITY_BYTES: usize = 12;
 
 pub(super) fn escape(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&#34;").replace('\'', "&#39;")
+    text.replace('&', "&amp;")
+        .replace('<', "&lt;")
+        .replace('>', "&gt;")
+        .replace('"', "&#34;")
+        .replace('\'', "&#39;")
 }
 
 /// Decodes the entity at the start of the text after a `&`, and returns the rest of the text too.
 fn entity(text: &str) -> Option<(char, &str)> {
     let end = text.bytes().take(MAX_ENTITY_BYTES).position(|byte| byte == b';')?;
     let character = match text[..end].strip_prefix('#') {
-        Some(code) => char::from_u32(code.strip_prefix(['x', 'X']).map_or_else(|| code.parse(), |hex| u32::from_str_radix(hex, 16)).ok()?)?,
+        Some(code) => char::from_u32(
+            code.strip_prefix(['x', 'X'])
+                .map_or_else(|| code.parse(), |hex| u32::from_str_radix(hex, 16))
+                .ok()?,
+        )?,
         None => ENTITIES.iter().find(|(name, _)| *name == &text[..end])?.1,
     };
     Some((character, &text[end + 1..]))
@@ -55,7 +64,10 @@ pub(super) fn strip_tags(text: &str) -> String {
 pub(super) fn xmlattr(value: &Value, call: &Call) -> Result<Value, Error> {
     let map = value.as_map().ok_or_else(|| refuse("xmlattr needs a dictionary"))?;
     let pairs = map.iter().filter(|(_, v)| !matches!(v, Value::Null));
-    let text = pairs.map(|(k, v)| format!("{}=\"{}\"", escape(&k.to_string()), escape(&v.to_string()))).collect::<Vec<_>>().join(" ");
+    let text = pairs
+        .map(|(k, v)| format!("{}=\"{}\"", escape(&k.to_string()), escape(&v.to_string())))
+        .collect::<Vec<_>>()
+        .join(" ");
     let space = call.flag_or_none(0, "autospace")?.unwrap_or(true) && !text.is_empty();
     Ok(Value::from(if space { format!(" {text}") } else { text }))
 }

@@ -19,9 +19,16 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
         let parts = match v {
             Value::List(_) => list_of(v)?,
             Value::Str(_) => vec![v.clone()],
-            other => return Err(refuse(format!("|path_join expects string or sequence, got {} instead", other.python_type()))),
+            other => {
+                return Err(refuse(format!(
+                    "|path_join expects string or sequence, got {} instead",
+                    other.python_type()
+                )));
+            }
         };
-        Ok(Value::from(parts.iter().fold(String::new(), |at, part| join_paths(&at, &part.to_string()))))
+        Ok(Value::from(
+            parts.iter().fold(String::new(), |at, part| join_paths(&at, &part.to_string())),
+        ))
     }),
     ("realpath", |v, _| {
         before_file_access()?;
@@ -36,14 +43,20 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("expandvars", |v, _| Ok(Value::from(expand_variables(&v.to_string())))),
     ("fileglob", |v, _| {
         before_file_access()?;
-        Ok(Value::list(glob(Path::new(&v.to_string())).into_iter().map(|p| Value::from(p.display().to_string()))))
+        Ok(Value::list(
+            glob(Path::new(&v.to_string()))
+                .into_iter()
+                .map(|p| Value::from(p.display().to_string())),
+        ))
     }),
     ("win_basename", |v, _| Ok(Value::str(windows_paths::basename(&v.to_string())))),
     ("win_dirname", |v, _| Ok(Value::str(windows_paths::dirname(&v.to_string())))),
 ];
 
-pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] =
-    &[("splitext", |_, c| split(c, split_extension)), ("win_splitdrive", |_, c| split(c, windows_paths::split_drive))];
+pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[
+    ("splitext", |_, c| split(c, split_extension)),
+    ("win_splitdrive", |_, c| split(c, windows_paths::split_drive)),
+];
 
 /// Splits the input path into a tuple of two strings.
 fn split(call: &Call, halves: fn(&str) -> (&str, &str)) -> Result<JinjaValue, Error> {
@@ -106,8 +119,12 @@ fn absolute(path: &str) -> PathBuf {
 fn relpath(value: &Value, call: &Call) -> Result<Value, Error> {
     let path = absolute(&value.to_string());
     let start = absolute(&call.text(0, "start")?.unwrap_or_else(|| ".".into()));
-    let parts =
-        |p: &Path| p.components().filter(|c| matches!(c, Component::Normal(_))).map(|c| c.as_os_str().to_owned()).collect::<Vec<_>>();
+    let parts = |p: &Path| {
+        p.components()
+            .filter(|c| matches!(c, Component::Normal(_)))
+            .map(|c| c.as_os_str().to_owned())
+            .collect::<Vec<_>>()
+    };
     let (path, start) = (parts(&path), parts(&start));
     let same = path.iter().zip(&start).take_while(|(a, b)| a == b).count();
     let up = (same..start.len()).map(|_| "..".into());
@@ -118,7 +135,10 @@ fn relpath(value: &Value, call: &Call) -> Result<Value, Error> {
 
 fn commonpath(value: &Value, _: &Call) -> Result<Value, Error> {
     let Value::List(paths) = value else {
-        return Err(refuse(format!("|commonpath expects sequence, got {} instead", value.python_type())));
+        return Err(refuse(format!(
+            "|commonpath expects sequence, got {} instead",
+            value.python_type()
+        )));
     };
     let paths: Vec<String> = paths.iter().map(ToString::to_string).collect();
     let mut common: Option<Vec<&str>> = None;
@@ -130,7 +150,11 @@ fn commonpath(value: &Value, _: &Call) -> Result<Value, Error> {
         });
     }
     let text = common.unwrap_or_default().join("/");
-    Ok(Value::from(if paths.iter().all(|p| p.starts_with('/')) { format!("/{text}") } else { text }))
+    Ok(Value::from(if paths.iter().all(|p| p.starts_with('/')) {
+        format!("/{text}")
+    } else {
+        text
+    }))
 }
 
 /// Call this before reading controller files. It disables caching of the current render, and fails
@@ -156,7 +180,8 @@ fn home(user: &str) -> Option<String> {
 pub(crate) fn expanded_user(path: &str) -> String {
     let Some(rest) = path.strip_prefix('~') else { return path.to_owned() };
     let (user, tail) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
-    home(user).map_or_else(|| path.to_owned(), |home| format!("{}{tail}", home.trim_end_matches('/')))
+    home(user)
+        .map_or_else(|| path.to_owned(), |home| format!("{}{tail}", home.trim_end_matches('/')))
 }
 
 fn expand_variables(text: &str) -> String {
@@ -168,7 +193,9 @@ fn expand_variables(text: &str) -> String {
         let (name, tail, whole) = match after.strip_prefix('{').and_then(|a| a.split_once('}')) {
             Some((name, tail)) => (name, tail, rest.len() - at - tail.len()),
             None => {
-                let end = after.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(after.len());
+                let end = after
+                    .find(|c: char| !c.is_ascii_alphanumeric() && c != '_')
+                    .unwrap_or(after.len());
                 (&after[..end], &after[end..], end + 1)
             }
         };
@@ -200,7 +227,8 @@ pub(crate) fn glob(pattern: &Path) -> Vec<PathBuf> {
             next.extend(
                 names
                     .filter(|n| {
-                        n.starts_with('.') == part.starts_with('.') && matcher.as_ref().is_some_and(|m| m.is_match(n).unwrap_or(false))
+                        n.starts_with('.') == part.starts_with('.')
+                            && matcher.as_ref().is_some_and(|m| m.is_match(n).unwrap_or(false))
                     })
                     .map(|n| folder.join(n)),
             );

@@ -24,22 +24,32 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     }),
 ];
 
-pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[("regex_findall", |_, c| regex_findall(c))];
+pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] =
+    &[("regex_findall", |_, c| regex_findall(c))];
 
 /// Compiles a regular expression in Python's syntax.
 pub(crate) fn pattern(text: &str, ignorecase: bool, multiline: bool) -> Result<Pattern, Error> {
     Pattern::new(text, Flags { ignorecase, multiline, dotall: false }).map_err(refuse)
 }
 
-/// Implements the tests `match`, `search` and `regex`; `default` is the `match_type` if the call gives none.
+/// Implements the tests `match`, `search` and `regex`; `default` is the `match_type` if the call
+/// gives none.
 pub(crate) fn regex_test(call: &Call, default: &str) -> Result<bool, Error> {
     let compile = match call.text(3, "match_type")?.as_deref().unwrap_or(default) {
         "match" => Pattern::at_start,
         "fullmatch" => Pattern::whole,
         "search" => Pattern::new,
-        other => return Err(refuse(format!("Invalid match_type specified. Expected one of: match, fullmatch, search, not '{other}'."))),
+        other => {
+            return Err(refuse(format!(
+                "Invalid match_type specified. Expected one of: match, fullmatch, search, not '{other}'."
+            )));
+        }
     };
-    let flags = Flags { ignorecase: call.flag(1, "ignorecase")?, multiline: call.flag(2, "multiline")?, dotall: false };
+    let flags = Flags {
+        ignorecase: call.flag(1, "ignorecase")?,
+        multiline: call.flag(2, "multiline")?,
+        dotall: false,
+    };
     let regex = compile(&call.text(0, "pattern")?.unwrap_or_default(), flags).map_err(refuse)?;
     regex.is_match(&argument(&call.value)?.to_string()).map_err(refuse)
 }
@@ -55,7 +65,10 @@ pub(crate) fn glob_regex(glob: &str) -> Option<Regex> {
             '?' => out.push_str("[^/]"),
             '[' if rest.contains(']') => {
                 let (class, tail) = rest.split_once(']').unwrap_or((rest, ""));
-                out.push_str(&format!("[{}]", class.replacen('!', "^", usize::from(class.starts_with('!')))));
+                out.push_str(&format!(
+                    "[{}]",
+                    class.replacen('!', "^", usize::from(class.starts_with('!')))
+                ));
                 rest = tail;
             }
             c => out.push_str(&escape(&c.to_string())),
@@ -74,9 +87,15 @@ fn escape_chars(text: &str, special: &str) -> String {
     text.chars().flat_map(|c| special.contains(c).then_some('\\').into_iter().chain([c])).collect()
 }
 
-/// Compiles a filter's regex argument (position `at` or keyword `name`); `ignore` and `multi` are the positions of `ignorecase` and
-/// `multiline`.
-fn compile_argument(call: &Call, at: usize, name: &str, ignore: usize, multi: usize) -> Result<Pattern, Error> {
+/// Compiles a filter's regex argument (position `at` or keyword `name`); `ignore` and `multi` are
+/// the positions of `ignorecase` and `multiline`.
+fn compile_argument(
+    call: &Call,
+    at: usize,
+    name: &str,
+    ignore: usize,
+    multi: usize,
+) -> Result<Pattern, Error> {
     let text = call.text(at, name)?.or(call.text(usize::MAX, "pattern")?).unwrap_or_default();
     pattern(&text, call.flag(ignore, "ignorecase")?, call.flag(multi, "multiline")?)
 }
@@ -89,11 +108,17 @@ fn regex_replace(value: &Value, call: &Call) -> Result<Value, Error> {
         None | Some(0) => usize::MAX,
         Some(count) => usize::try_from(count).unwrap_or(0),
     };
-    let (replaced, count) = regex.replace(&text, &template, max_count, limits::TEXT).map_err(refuse)?;
+    let (replaced, count) =
+        regex.replace(&text, &template, max_count, limits::TEXT).map_err(refuse)?;
     limits::text(replaced.len())?;
-    if let Some(wanted) = call.int(5, "mandatory_count")?.filter(|wanted| *wanted != 0 && i64::try_from(count) != Ok(*wanted)) {
+    if let Some(wanted) = call
+        .int(5, "mandatory_count")?
+        .filter(|wanted| *wanted != 0 && i64::try_from(count) != Ok(*wanted))
+    {
         let source = call.text(0, "pattern")?.unwrap_or_default();
-        return Err(refuse(format!("'{source}' should match {wanted} times, but matches {count} times in '{text}'")));
+        return Err(refuse(format!(
+            "'{source}' should match {wanted} times, but matches {count} times in '{text}'"
+        )));
     }
     Ok(Value::from(replaced))
 }
@@ -101,11 +126,18 @@ fn regex_replace(value: &Value, call: &Call) -> Result<Value, Error> {
 fn regex_search(value: &Value, call: &Call) -> Result<Value, Error> {
     let text = value.to_string();
     let regex = compile_argument(call, 0, "regex", usize::MAX, usize::MAX)?;
-    let Some(found) = regex.matches(&text).next().transpose().map_err(refuse)? else { return Ok(Value::Null) };
+    let Some(found) = regex.matches(&text).next().transpose().map_err(refuse)? else {
+        return Ok(Value::Null);
+    };
     let mut groups = Vec::new();
     for arg in call.all()?.iter().skip(1).map(ToString::to_string) {
-        let name = arg.strip_prefix("\\g<").and_then(|a| a.strip_suffix('>')).or_else(|| arg.strip_prefix('\\'));
-        let name = name.ok_or_else(|| refuse(format!("regex_search takes groups as '\\\\1' or '\\\\g<name>', not {arg}")))?;
+        let name = arg
+            .strip_prefix("\\g<")
+            .and_then(|a| a.strip_suffix('>'))
+            .or_else(|| arg.strip_prefix('\\'));
+        let name = name.ok_or_else(|| {
+            refuse(format!("regex_search takes groups as '\\\\1' or '\\\\g<name>', not {arg}"))
+        })?;
         let group = match name.parse() {
             Ok(number) if number < found.len() => found.get(number),
             _ if regex.names().any(|own| own == name) => found.name(name),

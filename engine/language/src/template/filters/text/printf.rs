@@ -16,7 +16,10 @@ struct Arguments<'a> {
 
 impl Arguments<'_> {
     fn next(&mut self) -> Result<JinjaValue, Error> {
-        self.remaining.next().cloned().ok_or_else(|| refuse("not enough arguments for format string"))
+        self.remaining
+            .next()
+            .cloned()
+            .ok_or_else(|| refuse("not enough arguments for format string"))
     }
 
     fn by_key(&self, key: &str) -> Result<JinjaValue, Error> {
@@ -24,19 +27,23 @@ impl Arguments<'_> {
         mapping.ok_or_else(|| refuse("format requires a mapping"))?.get_item(&JinjaValue::from(key))
     }
 
-    /// Reads a width or precision, which `*` takes from the arguments. Returns whether it is negative, and its magnitude.
+    /// Reads a width or precision, which `*` takes from the arguments. Returns whether it is
+    /// negative, and its magnitude.
     fn size(&mut self, rest: &mut &str) -> Result<(bool, usize), Error> {
         if take(rest, "*").is_none() {
             return Ok((false, take_size(rest)?));
         }
-        let size = sequences::bound(Some(&self.next()?))?.ok_or_else(|| refuse("`*` in a format string needs an integer"))?;
+        let size = sequences::bound(Some(&self.next()?))?
+            .ok_or_else(|| refuse("`*` in a format string needs an integer"))?;
         Ok((size < 0, usize::try_from(size.unsigned_abs()).unwrap_or(usize::MAX)))
     }
 }
 
 /// Implements `pattern % args`.
 pub(crate) fn percent(pattern: &str, args: &[JinjaValue]) -> Result<String, Error> {
-    let container = args.first().filter(|only| args.len() == 1 && matches!(only.kind(), ValueKind::Map | ValueKind::Seq));
+    let container = args
+        .first()
+        .filter(|only| args.len() == 1 && matches!(only.kind(), ValueKind::Map | ValueKind::Seq));
     let mut arguments = Arguments { remaining: args.iter(), container };
     let (mut out, mut rest) = (String::new(), pattern);
     while let Some((literal, after)) = rest.split_once('%') {
@@ -63,13 +70,21 @@ fn field(rest: &mut &str, arguments: &mut Arguments<'_>) -> Result<String, Error
     }
     let flags: String = std::iter::from_fn(|| take(rest, "-+ #0")).collect();
     let (is_negative, width) = arguments.size(rest)?;
-    let precision =
-        take(rest, ".").map(|_| arguments.size(rest)).transpose()?.map(|(is_negative, size)| if is_negative { 0 } else { size });
+    let precision = take(rest, ".")
+        .map(|_| arguments.size(rest))
+        .transpose()?
+        .map(|(is_negative, size)| if is_negative { 0 } else { size });
     take(rest, "hlL");
-    let kind = take(rest, "diouxXeEfFgGcrsa").ok_or_else(|| refuse("the format string has an incomplete or unsupported `%` field"))?;
+    let kind = take(rest, "diouxXeEfFgGcrsa")
+        .ok_or_else(|| refuse("the format string has an incomplete or unsupported `%` field"))?;
     let value = keyed.map_or_else(|| arguments.next(), Ok)?;
     let is_left_aligned = is_negative || flags.contains('-');
-    let text_spec = Spec { align: Some(if is_left_aligned { '<' } else { '>' }), width, precision, ..Spec::default() };
+    let text_spec = Spec {
+        align: Some(if is_left_aligned { '<' } else { '>' }),
+        width,
+        precision,
+        ..Spec::default()
+    };
     let zero_padded = flags.contains('0') && !is_left_aligned;
     let number_spec = Spec {
         align: text_spec.align.filter(|_| !zero_padded),
@@ -81,15 +96,21 @@ fn field(rest: &mut &str, arguments: &mut Arguments<'_>) -> Result<String, Error
     };
     match kind {
         's' | 'r' | 'a' => text_spec.string(&format_spec::convert(&value, kind)?),
-        'c' if let Some(character) = value.as_str().filter(|text| text.chars().count() == 1) => text_spec.string(character),
+        'c' if let Some(character) = value.as_str().filter(|text| text.chars().count() == 1) => {
+            text_spec.string(character)
+        }
         'd' | 'i' | 'u' if python_type(&value) == "float" => {
-            let whole = integers::from_float(f64::try_from(value)?).ok_or_else(|| refuse("cannot convert this float to an integer"))?;
+            let whole = integers::from_float(f64::try_from(value)?)
+                .ok_or_else(|| refuse("cannot convert this float to an integer"))?;
             number_spec.integer(&whole)
         }
         _ if integers::is_number(&value) => number_spec.number(&value),
         _ => {
             argument(&value)?;
-            Err(refuse(format!("%{kind} format: a number is required, not {}", python_type(&value))))
+            Err(refuse(format!(
+                "%{kind} format: a number is required, not {}",
+                python_type(&value)
+            )))
         }
     }
 }

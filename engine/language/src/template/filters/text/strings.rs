@@ -24,16 +24,26 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("split", |v, c| {
         let text = v.to_string();
         let most = c.limit(1, "maxsplit")?;
-        Ok(Value::list(split(&text, c.text(0, "sep")?.as_deref(), most, false)?.into_iter().map(Value::str)))
+        Ok(Value::list(
+            split(&text, c.text(0, "sep")?.as_deref(), most, false)?.into_iter().map(Value::str),
+        ))
     }),
     ("lines", |v, _| Ok(Value::list(v.to_string().lines().map(Value::str)))),
     ("indent", indent),
-    ("center", |v, c| Ok(Value::from(centered(&v.to_string(), c.size(0, "width")?.unwrap_or(80), " ")?))),
+    ("center", |v, c| {
+        Ok(Value::from(centered(&v.to_string(), c.size(0, "width")?.unwrap_or(80), " ")?))
+    }),
     ("wordcount", |v, _| Ok(Value::from(words(&v.to_string())))),
     ("truncate", truncate),
     ("wordwrap", wrap::wordwrap),
     ("comment", comment),
-    ("quote", |v, _| Ok(Value::from(if matches!(v, Value::Null) { "''".to_owned() } else { quoted(&v.to_string()) }))),
+    ("quote", |v, _| {
+        Ok(Value::from(if matches!(v, Value::Null) {
+            "''".to_owned()
+        } else {
+            quoted(&v.to_string())
+        }))
+    }),
     ("format", |v, c| format(v, c)),
     ("escape", |v, _| Ok(Value::from(html::escape(&v.to_string())))),
     ("e", |v, _| Ok(Value::from(html::escape(&v.to_string())))),
@@ -63,7 +73,12 @@ fn replace(value: &Value, call: &Call) -> Result<Value, Error> {
 }
 
 /// Splits a string as Python does, at whitespace or a separator, at most `most` times.
-pub(crate) fn split<'a>(text: &'a str, separator: Option<&str>, most: Option<usize>, from_right: bool) -> Result<Vec<&'a str>, Error> {
+pub(crate) fn split<'a>(
+    text: &'a str,
+    separator: Option<&str>,
+    most: Option<usize>,
+    from_right: bool,
+) -> Result<Vec<&'a str>, Error> {
     let count = most.map_or(usize::MAX, |most| most.saturating_add(1));
     let mut parts: Vec<&str> = match separator {
         Some("") => return Err(refuse("the separator to split at is empty")),
@@ -81,7 +96,11 @@ pub(crate) fn split<'a>(text: &'a str, separator: Option<&str>, most: Option<usi
 fn split_whitespace(text: &str, count: usize, from_right: bool) -> Vec<&str> {
     let (mut parts, mut rest) = (Vec::new(), text);
     loop {
-        rest = if from_right { rest.trim_end_matches(unicode::is_space) } else { rest.trim_start_matches(unicode::is_space) };
+        rest = if from_right {
+            rest.trim_end_matches(unicode::is_space)
+        } else {
+            rest.trim_start_matches(unicode::is_space)
+        };
         let split = if from_right {
             rest.rsplit_once(unicode::is_space).map(|(rest, word)| (word, rest))
         } else {
@@ -102,7 +121,10 @@ fn indent(value: &Value, call: &Call) -> Result<Value, Error> {
     }
     let pad = match call.data(0, "width")? {
         Some(Value::Str(s)) => s.to_string(),
-        Some(v) => limits::repeated(" ", usize::try_from(call_arguments::int(&v).unwrap_or(4)).unwrap_or(0))?,
+        Some(v) => limits::repeated(
+            " ",
+            usize::try_from(call_arguments::int(&v).unwrap_or(4)).unwrap_or(0),
+        )?,
         None => "    ".into(),
     };
     let (first, blank) = (call.flag(1, "first")?, call.flag(2, "blank")?);
@@ -160,9 +182,15 @@ fn comment(value: &Value, call: &Call) -> Result<Value, Error> {
         "cblock" => ("/*", " * ", " */"),
         "xml" => ("<!--", " - ", "-->"),
         "plain" => ("", "# ", ""),
-        other => return Err(refuse(format!("Invalid style '{other}': one of plain, decoration, erlang, c, cblock and xml is needed"))),
+        other => {
+            return Err(refuse(format!(
+                "Invalid style '{other}': one of plain, decoration, erlang, c, cblock and xml is needed"
+            )));
+        }
     };
-    let named = |name: &str, other: &str| -> Result<String, Error> { Ok(call.text(usize::MAX, name)?.unwrap_or_else(|| other.to_owned())) };
+    let named = |name: &str, other: &str| -> Result<String, Error> {
+        Ok(call.text(usize::MAX, name)?.unwrap_or_else(|| other.to_owned()))
+    };
     let newline = named("newline", "\n")?;
     let decoration = named("decoration", usual)?;
     let (beginning, end) = (named("beginning", beginning)?, named("end", end)?);
@@ -170,7 +198,8 @@ fn comment(value: &Value, call: &Call) -> Result<Value, Error> {
     let postfix = named("postfix", decoration.trim_end())?;
     let prefixes = call.int(usize::MAX, "prefix_count")?.unwrap_or(1);
     let postfixes = call.int(usize::MAX, "postfix_count")?.unwrap_or(1);
-    let repeated = usize::try_from(prefixes.max(0).saturating_add(postfixes.max(0))).unwrap_or(usize::MAX);
+    let repeated =
+        usize::try_from(prefixes.max(0).saturating_add(postfixes.max(0))).unwrap_or(usize::MAX);
     limits::text(repeated.saturating_mul(prefix.len().max(postfix.len()) + newline.len()))?;
     let mut out = String::new();
     if !beginning.is_empty() {
@@ -184,9 +213,11 @@ fn comment(value: &Value, call: &Call) -> Result<Value, Error> {
         }
     }
     let text = value.to_string();
-    let decorated = decoration.clone() + &limits::replaced(&text, &newline, &format!("{newline}{decoration}"), None)?;
+    let decorated = decoration.clone()
+        + &limits::replaced(&text, &newline, &format!("{newline}{decoration}"), None)?;
     // Only the decoration of an empty line loses its trailing whitespace.
-    out += &decorated.replace(&format!("{decoration}{newline}"), &format!("{}{newline}", decoration.trim_end()));
+    out += &decorated
+        .replace(&format!("{decoration}{newline}"), &format!("{}{newline}", decoration.trim_end()));
     for _ in 0..postfixes {
         out += &format!("{newline}{postfix}");
     }
@@ -211,13 +242,16 @@ fn format(value: &Value, call: &Call) -> Result<Value, Error> {
             call.all()?;
             call.positions.clone()
         }
-        false => vec![containers::dict(call.named.iter().map(|(k, v)| (minijinja::Value::from(k.as_str()), v.clone())))],
+        false => vec![containers::dict(
+            call.named.iter().map(|(k, v)| (minijinja::Value::from(k.as_str()), v.clone())),
+        )],
     };
     printf::percent(&value.to_string(), &args).map(Value::from)
 }
 
 fn file_size(value: &Value, binary: bool) -> Result<String, Error> {
-    let bytes = call_arguments::float(value).ok_or_else(|| refuse(format!("{value} is no number of bytes")))?;
+    let bytes = call_arguments::float(value)
+        .ok_or_else(|| refuse(format!("{value} is no number of bytes")))?;
     let base = if binary { 1024.0 } else { 1000.0 };
     if bytes == 1.0 {
         return Ok("1 Byte".into());

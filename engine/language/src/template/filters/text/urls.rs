@@ -20,17 +20,30 @@ impl Url {
         let (rest, fragment) = text.split_once('#').unwrap_or((&text, ""));
         let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
         let is_scheme = |name: &str| {
-            name.starts_with(|c: char| c.is_ascii_alphabetic()) && name.chars().all(|c| c.is_ascii_alphanumeric() || "+-.".contains(c))
+            name.starts_with(|c: char| c.is_ascii_alphabetic())
+                && name.chars().all(|c| c.is_ascii_alphanumeric() || "+-.".contains(c))
         };
-        let (scheme, rest) = rest.split_once(':').filter(|(scheme, _)| is_scheme(scheme)).unwrap_or(("", rest));
-        let (netloc, path) = rest.strip_prefix("//").map_or(("", rest), |rest| rest.split_at(rest.find('/').unwrap_or(rest.len())));
-        Url { scheme: scheme.to_lowercase(), netloc: netloc.into(), path: path.into(), query: query.into(), fragment: fragment.into() }
+        let (scheme, rest) =
+            rest.split_once(':').filter(|(scheme, _)| is_scheme(scheme)).unwrap_or(("", rest));
+        let (netloc, path) = rest
+            .strip_prefix("//")
+            .map_or(("", rest), |rest| rest.split_at(rest.find('/').unwrap_or(rest.len())));
+        Url {
+            scheme: scheme.to_lowercase(),
+            netloc: netloc.into(),
+            path: path.into(),
+            query: query.into(),
+            fragment: fragment.into(),
+        }
     }
 }
 
 pub(super) fn urlsplit(value: &Value, call: &Call) -> Result<Value, Error> {
     let url = Url::split(&if value.truthy() { value.to_string() } else { String::new() });
-    let (user_info, host) = url.netloc.rsplit_once('@').map_or((None, url.netloc.as_str()), |(user, host)| (Some(user), host));
+    let (user_info, host) = url
+        .netloc
+        .rsplit_once('@')
+        .map_or((None, url.netloc.as_str()), |(user, host)| (Some(user), host));
     let (username, password) = match user_info.and_then(|user| user.split_once(':')) {
         Some((username, password)) => (Some(username), Some(password)),
         None => (user_info, None),
@@ -41,7 +54,10 @@ pub(super) fn urlsplit(value: &Value, call: &Call) -> Result<Value, Error> {
     };
     let parts = Value::map([
         ("fragment", Value::str(&url.fragment)),
-        ("hostname", if hostname.is_empty() { Value::Null } else { Value::from(hostname.to_lowercase()) }),
+        (
+            "hostname",
+            if hostname.is_empty() { Value::Null } else { Value::from(hostname.to_lowercase()) },
+        ),
         ("netloc", Value::str(&url.netloc)),
         ("password", Value::from(password)),
         ("path", Value::str(&url.path)),
@@ -51,7 +67,10 @@ pub(super) fn urlsplit(value: &Value, call: &Call) -> Result<Value, Error> {
         ("username", Value::from(username)),
     ]);
     match call.text(0, "query")? {
-        Some(part) if !part.is_empty() => parts.get(&part).cloned().ok_or_else(|| refuse(format!("unknown URL component: {part}"))),
+        Some(part) if !part.is_empty() => parts
+            .get(&part)
+            .cloned()
+            .ok_or_else(|| refuse(format!("unknown URL component: {part}"))),
         _ => Ok(parts),
     }
 }

@@ -18,15 +18,22 @@ enum Piece {
 }
 
 fn piece(text: &str) -> Piece {
-    let number = text.bytes().all(|byte| byte.is_ascii_digit()).then(|| integers::parse(text, 10)).flatten();
-    number.map_or_else(|| Piece::Word(text.to_owned()), |number| Piece::Number(number.into_parts().1))
+    let number =
+        text.bytes().all(|byte| byte.is_ascii_digit()).then(|| integers::parse(text, 10)).flatten();
+    number
+        .map_or_else(|| Piece::Word(text.to_owned()), |number| Piece::Number(number.into_parts().1))
 }
 
-/// Splits a version into runs of digits, of lower-case letters and of other characters, dropping the dots.
+/// Splits a version into runs of digits, of lower-case letters and of other characters, dropping
+/// the dots.
 fn pieces(text: &str) -> Vec<Piece> {
     let class = |c: &char| (c.is_ascii_digit(), c.is_ascii_lowercase(), *c == '.');
     let characters: Vec<char> = unicode::ascii_digits(text).chars().collect();
-    characters.chunk_by(|a, b| class(a) == class(b)).filter(|run| run[0] != '.').map(|run| piece(&String::from_iter(run))).collect()
+    characters
+        .chunk_by(|a, b| class(a) == class(b))
+        .filter(|run| run[0] != '.')
+        .map(|run| piece(&String::from_iter(run)))
+        .collect()
 }
 
 /// Returns the sort key of a semantic version (semver.org, section 11): its release, whether it is
@@ -35,7 +42,11 @@ fn semver_key(text: &str) -> (Vec<Piece>, bool, Vec<(bool, Piece)>) {
     let text = text.split('+').next().unwrap_or_default();
     let (release, pre) = text.split_once('-').map_or((text, None), |(r, p)| (r, Some(p)));
     let identifiers = pre.into_iter().flat_map(|pre| pre.split('.')).map(piece);
-    (pieces(release), pre.is_none(), identifiers.map(|identifier| (matches!(identifier, Piece::Word(_)), identifier)).collect())
+    (
+        pieces(release),
+        pre.is_none(),
+        identifiers.map(|identifier| (matches!(identifier, Piece::Word(_)), identifier)).collect(),
+    )
 }
 
 /// Compares two versions piece by piece, like Python's `LooseVersion`.
@@ -71,7 +82,8 @@ fn pep440_key(text: &str) -> Pep440 {
     let text = text.trim_start_matches('v');
     let (text, local) = text.split_once('+').unwrap_or((text, ""));
     let (epoch, text) = text.split_once('!').unwrap_or(("0", text));
-    let (release, suffix) = text.split_at(text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len()));
+    let (release, suffix) =
+        text.split_at(text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len()));
     let number = |digits: &str| integers::parse(digits, 10).map(|number| number.into_parts().1);
     let mut key = Pep440 {
         epoch: number(epoch).unwrap_or_default(),
@@ -109,8 +121,8 @@ fn pep440_key(text: &str) -> Pep440 {
     key
 }
 
-/// Returns the sort key of a strict version such as `1.2.3b1`: three numbers, whether it is final (an alpha or beta sorts first), and its
-/// suffix.
+/// Returns the sort key of a strict version such as `1.2.3b1`: three numbers, whether it is final
+/// (an alpha or beta sorts first), and its suffix.
 fn strict(text: &str) -> ([u64; 3], bool, Vec<Piece>) {
     let end = text.find(['a', 'b']).unwrap_or(text.len());
     let mut numbers = text[..end].split('.').map(|n| n.parse().unwrap_or_default());
@@ -153,10 +165,16 @@ pub(crate) fn version(call: &Call) -> Result<bool, Error> {
     let kind = match (call.data(2, "strict")?, call.text(3, "version_type")?) {
         (Some(strict), None) if strict.truthy() => Some("strict".to_owned()),
         (None | Some(Value::Null), kind) | (Some(_), kind @ None) => kind,
-        (Some(_), Some(_)) => return Err(refuse("Cannot specify both 'strict' and 'version_type'")),
+        (Some(_), Some(_)) => {
+            return Err(refuse("Cannot specify both 'strict' and 'version_type'"));
+        }
     };
     if a.is_empty() || b.is_empty() {
-        let which = if a.is_empty() { "Input version value" } else { "Version parameter to compare against" };
+        let which = if a.is_empty() {
+            "Input version value"
+        } else {
+            "Version parameter to compare against"
+        };
         return Err(refuse(format!("{which} cannot be empty")));
     }
     if let Some(kind) = &kind {
@@ -168,9 +186,15 @@ pub(crate) fn version(call: &Call) -> Result<bool, Error> {
         Some("strict") => strict(&a).cmp(&strict(&b)),
         Some("loose") | None => {
             let differ = pieces(&a).into_iter().zip(pieces(&b)).find(|(x, y)| x != y);
-            if let Some((x, y)) = differ.filter(|(x, y)| std::mem::discriminant(x) != std::mem::discriminant(y)) {
+            if let Some((x, y)) =
+                differ.filter(|(x, y)| std::mem::discriminant(x) != std::mem::discriminant(y))
+            {
                 let kind = |p: &Piece| if matches!(p, Piece::Word(_)) { "str" } else { "int" };
-                let words = format!("'<' not supported between instances of '{}' and '{}'", kind(&x), kind(&y));
+                let words = format!(
+                    "'<' not supported between instances of '{}' and '{}'",
+                    kind(&x),
+                    kind(&y)
+                );
                 return Err(refuse(format!("Version comparison failed: {words}: {a} and {b}")));
             }
             loose(&a, &b)
@@ -188,7 +212,8 @@ pub(crate) fn version(call: &Call) -> Result<bool, Error> {
         ">" | "gt" => order.is_gt(),
         ">=" | "ge" => order.is_ge(),
         other => {
-            let ways = "'==', '=', 'eq', '<', 'lt', '<=', 'le', '>', 'gt', '>=', 'ge', '!=', '<>', 'ne'";
+            let ways =
+                "'==', '=', 'eq', '<', 'lt', '<=', 'le', '>', 'gt', '>=', 'ge', '!=', '<>', 'ne'";
             return Err(refuse(format!("Invalid operator type ({other}). Must be one of {ways}")));
         }
     })

@@ -7,9 +7,13 @@ pub(super) fn split_drive(path: &str) -> (&str, &str) {
     let normal = path.replace('/', "\\");
     if normal.starts_with(r"\\") {
         const LONG_SHARE_PREFIX: &str = r"\\?\UNC\";
-        let is_long = normal.get(..LONG_SHARE_PREFIX.len()).is_some_and(|start| start.eq_ignore_ascii_case(LONG_SHARE_PREFIX));
+        let is_long = normal
+            .get(..LONG_SHARE_PREFIX.len())
+            .is_some_and(|start| start.eq_ignore_ascii_case(LONG_SHARE_PREFIX));
         let server = if is_long { LONG_SHARE_PREFIX.len() } else { 2 };
-        return path.split_at(normal[server..].match_indices('\\').nth(1).map_or(path.len(), |(at, _)| server + at));
+        return path.split_at(
+            normal[server..].match_indices('\\').nth(1).map_or(path.len(), |(at, _)| server + at),
+        );
     }
     let colon = path.char_indices().nth(1).filter(|(_, c)| *c == ':' && !normal.starts_with('\\'));
     path.split_at(colon.map_or(0, |(at, _)| at + 1))

@@ -21,8 +21,12 @@ pub(super) fn wordwrap(value: &Value, call: &Call) -> Result<Value, Error> {
     };
     let separator = call.text(2, "wrapstring")?.unwrap_or_else(|| "\n".into());
     let text = value.to_string();
-    let paragraphs = unicode::split_lines(&text, false).into_iter().map(|line| wrap(&Vec::from_iter(line.chars()), &options));
-    let lines: Vec<String> = paragraphs.flat_map(|lines| if lines.is_empty() { vec![String::new()] } else { lines }).collect();
+    let paragraphs = unicode::split_lines(&text, false)
+        .into_iter()
+        .map(|line| wrap(&Vec::from_iter(line.chars()), &options));
+    let lines: Vec<String> = paragraphs
+        .flat_map(|lines| if lines.is_empty() { vec![String::new()] } else { lines })
+        .collect();
     limits::joined(&lines, &separator).map(Value::from)
 }
 
@@ -31,7 +35,8 @@ fn is_blank(c: char) -> bool {
     matches!(c, ' ' | '\t')
 }
 
-/// Returns the length of the dash, written as several hyphens between words, that starts at this position.
+/// Returns the length of the dash, written as several hyphens between words, that starts at this
+/// position.
 fn dash_length(line: &[char], at: usize) -> Option<usize> {
     line[..at].last().filter(|before| is_word(**before) || "!\"'&.,?".contains(**before))?;
     let length = line[at..].iter().take_while(|c| **c == '-').count();
@@ -40,9 +45,16 @@ fn dash_length(line: &[char], at: usize) -> Option<usize> {
 
 /// Returns true if a hyphen with at least two letters on each side is at this position.
 fn joins_words(line: &[char], at: usize) -> bool {
-    let neighbour = |distance: isize| at.checked_add_signed(distance).and_then(|index| line.get(index)).copied();
-    let is_letter = |distance: isize| neighbour(distance).is_some_and(|c| is_word(c) && !unicode::is_decimal(c));
-    let has_word = |side: isize| is_letter(side) && (is_letter(2 * side) || neighbour(2 * side) == Some('-') && is_letter(3 * side));
+    let neighbour = |distance: isize| {
+        at.checked_add_signed(distance).and_then(|index| line.get(index)).copied()
+    };
+    let is_letter = |distance: isize| {
+        neighbour(distance).is_some_and(|c| is_word(c) && !unicode::is_decimal(c))
+    };
+    let has_word = |side: isize| {
+        is_letter(side)
+            && (is_letter(2 * side) || neighbour(2 * side) == Some('-') && is_letter(3 * side))
+    };
     line[at] == '-' && has_word(-1) && has_word(1)
 }
 
@@ -65,8 +77,10 @@ fn chunk_end(line: &[char], start: usize, break_on_hyphens: bool) -> usize {
 
 /// Returns how much of a word that is longer than a line is put into the remaining room.
 fn long_word_cut(word: &[char], room: usize, options: &Options) -> usize {
-    let hyphen =
-        word[..room].iter().rposition(|c| *c == '-').filter(|at| options.break_on_hyphens && word[..*at].iter().any(|c| *c != '-'));
+    let hyphen = word[..room]
+        .iter()
+        .rposition(|c| *c == '-')
+        .filter(|at| options.break_on_hyphens && word[..*at].iter().any(|c| *c != '-'));
     hyphen.map_or(room, |at| at + 1)
 }
 

@@ -1,4 +1,5 @@
-//! The methods of `bytes`. Most are those of `str`, applied to a string that has one character per byte.
+//! The methods of `bytes`. Most are those of `str`, applied to a string that has one character per
+//! byte.
 
 use super::strings;
 use crate::template::filters::text::charset;
@@ -9,11 +10,16 @@ use crate::template::values::limits;
 use crate::template::values::sequences::{self, tuple};
 use minijinja::{Error, Value as JinjaValue};
 
-/// Private-use characters have no case and are not whitespace. They stand for the bytes that must be neither.
+/// Private-use characters have no case and are not whitespace. They stand for the bytes that must
+/// be neither.
 const PRIVATE_USE: u32 = 0xe000;
 
 fn widen(bytes: &[u8]) -> String {
-    let character = |byte: &u8| char::from_u32(u32::from(*byte) + if matches!(byte, 0x1c..=0x1f | 0x80..) { PRIVATE_USE } else { 0 });
+    let character = |byte: &u8| {
+        char::from_u32(
+            u32::from(*byte) + if matches!(byte, 0x1c..=0x1f | 0x80..) { PRIVATE_USE } else { 0 },
+        )
+    };
     bytes.iter().filter_map(character).collect()
 }
 
@@ -22,7 +28,10 @@ fn narrow(text: &str) -> Vec<u8> {
 }
 
 /// Converts a value, or each item of a list or tuple.
-fn convert(value: &JinjaValue, one: fn(&JinjaValue) -> Option<JinjaValue>) -> Result<JinjaValue, Error> {
+fn convert(
+    value: &JinjaValue,
+    one: fn(&JinjaValue) -> Option<JinjaValue>,
+) -> Result<JinjaValue, Error> {
     let each = |value: JinjaValue| one(&value).unwrap_or(value);
     Ok(match python_type(value) {
         "list" => list(sequences::items(value)?.into_iter().map(each)),
@@ -35,7 +44,12 @@ pub(super) fn call(bytes: &[u8], method: &str, call: &Call) -> Result<JinjaValue
     match method {
         "decode" => {
             call.at_most(2, &["encoding", "errors"])?;
-            charset::decode(bytes, &call.text(0, "encoding")?.unwrap_or_default(), strings::error_handler(call)?).map(JinjaValue::from)
+            charset::decode(
+                bytes,
+                &call.text(0, "encoding")?.unwrap_or_default(),
+                strings::error_handler(call)?,
+            )
+            .map(JinjaValue::from)
         }
         "hex" => {
             call.at_most(1, &["sep"])?;
@@ -43,11 +57,22 @@ pub(super) fn call(bytes: &[u8], method: &str, call: &Call) -> Result<JinjaValue
             limits::joined(&digits, &call.text(0, "sep")?.unwrap_or_default()).map(JinjaValue::from)
         }
         _ => {
-            let widened = |value: &JinjaValue| convert(value, |value| Some(widen(value.as_bytes()?).into()));
+            let widened =
+                |value: &JinjaValue| convert(value, |value| Some(widen(value.as_bytes()?).into()));
             let positions = call.positions.iter().map(widened).collect::<Result<_, _>>()?;
-            let named = call.named.iter().map(|(name, value)| Ok((name.clone(), widened(value)?))).collect::<Result<_, Error>>()?;
-            let result = strings::call(&widen(bytes), method, &Call { positions, named, ..Call::default() })?;
-            convert(&result, |value| Some(JinjaValue::from_bytes(narrow(sequences::as_string(value)?))))
+            let named = call
+                .named
+                .iter()
+                .map(|(name, value)| Ok((name.clone(), widened(value)?)))
+                .collect::<Result<_, Error>>()?;
+            let result = strings::call(
+                &widen(bytes),
+                method,
+                &Call { positions, named, ..Call::default() },
+            )?;
+            convert(&result, |value| {
+                Some(JinjaValue::from_bytes(narrow(sequences::as_string(value)?)))
+            })
         }
     }
 }

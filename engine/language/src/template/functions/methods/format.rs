@@ -18,10 +18,22 @@ struct Formatter<'a> {
     next_index: usize,
 }
 
-pub(super) fn call(state: &mut State<'_, '_>, pattern: &str, method: &str, call: &Call) -> Result<JinjaValue, Error> {
+pub(super) fn call(
+    state: &mut State<'_, '_>,
+    pattern: &str,
+    method: &str,
+    call: &Call,
+) -> Result<JinjaValue, Error> {
     let (positional, named) = match method {
         "format_map" => (&[][..], call.required(0, "mapping")?.clone()),
-        _ => (&call.positions[..], dict(call.named.iter().map(|(name, value)| (JinjaValue::from(name.as_str()), value.clone())))),
+        _ => (
+            &call.positions[..],
+            dict(
+                call.named
+                    .iter()
+                    .map(|(name, value)| (JinjaValue::from(name.as_str()), value.clone())),
+            ),
+        ),
     };
     Formatter { positional, named, next_index: 0 }.format(state, pattern, 0).map(JinjaValue::from)
 }
@@ -39,7 +51,12 @@ fn split_field(text: &str) -> Result<(&str, &str), Error> {
 }
 
 impl Formatter<'_> {
-    fn format(&mut self, state: &mut State<'_, '_>, pattern: &str, nesting: usize) -> Result<String, Error> {
+    fn format(
+        &mut self,
+        state: &mut State<'_, '_>,
+        pattern: &str,
+        nesting: usize,
+    ) -> Result<String, Error> {
         if nesting > MAX_NESTING {
             return Err(refuse("the fields of the format string are nested too deeply"));
         }
@@ -63,7 +80,12 @@ impl Formatter<'_> {
     }
 
     /// Formats `name!conversion:specification`.
-    fn field(&mut self, state: &mut State<'_, '_>, field: &str, nesting: usize) -> Result<String, Error> {
+    fn field(
+        &mut self,
+        state: &mut State<'_, '_>,
+        field: &str,
+        nesting: usize,
+    ) -> Result<String, Error> {
         let mut in_brackets = false;
         let ends_name = |c: char| {
             in_brackets = c == '[' || in_brackets && c != ']';
@@ -76,12 +98,18 @@ impl Formatter<'_> {
             (value, "!s") => format_spec::convert(&value, 's')?.into(),
             (value, "!r") => format_spec::convert(&value, 'r')?.into(),
             (value, "!a") => format_spec::convert(&value, 'a')?.into(),
-            _ => return Err(refuse(format!("unknown conversion `{conversion}` in the format string"))),
+            _ => {
+                return Err(refuse(format!(
+                    "unknown conversion `{conversion}` in the format string"
+                )));
+            }
         };
         let spec = self.format(state, spec, nesting + 1)?;
         match python_type(&value) {
             _ if spec.is_empty() => text_of(&value),
-            "datetime" | "date" | "time" => text_of(&value.call_method(state, "strftime", &[spec.into()])?),
+            "datetime" | "date" | "time" => {
+                text_of(&value.call_method(state, "strftime", &[spec.into()])?)
+            }
             _ if integers::is_number(&value) => Spec::parse(&spec)?.number(&value),
             _ => Spec::parse(&spec)?.string(&text_of(&value)?),
         }
@@ -93,15 +121,22 @@ impl Formatter<'_> {
         let index = if first.is_empty() { Some(self.next_index) } else { first.parse().ok() };
         self.next_index += usize::from(first.is_empty());
         let mut value = match index {
-            Some(index) => self.positional.get(index).cloned().ok_or_else(|| refuse(format!("format() has no argument {index}")))?,
+            Some(index) => self
+                .positional
+                .get(index)
+                .cloned()
+                .ok_or_else(|| refuse(format!("format() has no argument {index}")))?,
             None => self.named.get_item(&JinjaValue::from(first))?,
         };
         while !path.is_empty() {
             let key;
-            (key, path) = if let Some((key, after)) = path.strip_prefix('[').and_then(|inside| inside.split_once(']')) {
+            (key, path) = if let Some((key, after)) =
+                path.strip_prefix('[').and_then(|inside| inside.split_once(']'))
+            {
                 (key.parse::<usize>().map_or_else(|_| key.into(), JinjaValue::from), after)
             } else if let Some(attribute) = path.strip_prefix('.') {
-                let (key, after) = attribute.split_at(attribute.find(['.', '[']).unwrap_or(attribute.len()));
+                let (key, after) =
+                    attribute.split_at(attribute.find(['.', '[']).unwrap_or(attribute.len()));
                 (key.into(), after)
             } else {
                 return Err(refuse(format!("`{name}` is not a valid field name")));

@@ -24,7 +24,9 @@ fn to_bytes(integer: &BigInt, call: &Call) -> Result<Vec<u8>, Error> {
     limits::text(length)?;
     let mut bytes = match call.flag(2, "signed")? {
         true => integer.to_signed_bytes_le(),
-        false if integer.is_negative() => return Err(refuse("a negative integer needs `signed=true`")),
+        false if integer.is_negative() => {
+            return Err(refuse("a negative integer needs `signed=true`"));
+        }
         false => integer.magnitude().to_bytes_le(),
     };
     if bytes.len() > length && !integer.is_zero() {
@@ -34,7 +36,9 @@ fn to_bytes(integer: &BigInt, call: &Call) -> Result<Vec<u8>, Error> {
     match call.text(1, "byteorder")?.as_deref() {
         None | Some("big") => bytes.reverse(),
         Some("little") => {}
-        Some(other) => return Err(refuse(format!("byteorder must be 'big' or 'little', not '{other}'"))),
+        Some(other) => {
+            return Err(refuse(format!("byteorder must be 'big' or 'little', not '{other}'")));
+        }
     }
     Ok(bytes)
 }

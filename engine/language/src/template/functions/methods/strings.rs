@@ -18,7 +18,8 @@ fn signature(method: &str) -> Option<(usize, &'static [&'static str])> {
         "strip" | "lstrip" | "rstrip" | "zfill" | "join" | "partition" | "rpartition" => (1, &[]),
         "removeprefix" | "removesuffix" | "translate" => (1, &[]),
         "center" | "ljust" | "rjust" => (2, &[]),
-        "find" | "rfind" | "index" | "rindex" | "count" | "startswith" | "endswith" | "maketrans" => (3, &[]),
+        "find" | "rfind" | "index" | "rindex" | "count" | "startswith" | "endswith"
+        | "maketrans" => (3, &[]),
         "replace" => (3, &["count"]),
         "split" | "rsplit" => (2, &["sep", "maxsplit"]),
         "splitlines" => (1, &["keepends"]),
@@ -32,7 +33,8 @@ pub(super) fn call(text: &str, method: &str, call: &Call) -> Result<JinjaValue, 
     let (count, names) = signature(method).ok_or(ErrorKind::UnknownMethod)?;
     call.at_most(count, names)?;
     let strings = |parts: Vec<&str>| list(parts.into_iter().map(JinjaValue::from));
-    let consists_of = |class: fn(char) -> bool| JinjaValue::from(!text.is_empty() && text.chars().all(class));
+    let consists_of =
+        |class: fn(char) -> bool| JinjaValue::from(!text.is_empty() && text.chars().all(class));
     Ok(match method {
         "lower" => text.to_lowercase().into(),
         "upper" => text.to_uppercase().into(),
@@ -52,7 +54,9 @@ pub(super) fn call(text: &str, method: &str, call: &Call) -> Result<JinjaValue, 
         "islower" => unicode::is_lower(text).into(),
         "isupper" => unicode::is_upper(text).into(),
         "istitle" => unicode::is_title(text).into(),
-        "strip" | "lstrip" | "rstrip" => strip(text, method, call.text(0, "chars")?.as_deref()).into(),
+        "strip" | "lstrip" | "rstrip" => {
+            strip(text, method, call.text(0, "chars")?.as_deref()).into()
+        }
         "center" | "ljust" | "rjust" | "zfill" => pad(text, method, call)?.into(),
         "expandtabs" => expand_tabs(text, call.size(0, "tabsize")?.unwrap_or(8))?.into(),
         "find" | "rfind" | "index" | "rindex" => find(text, method, call)?,
@@ -61,23 +65,46 @@ pub(super) fn call(text: &str, method: &str, call: &Call) -> Result<JinjaValue, 
             searched_part(text, call)?.map_or(0, |(_, part)| part.matches(&wanted).count()).into()
         }
         "startswith" | "endswith" => has_affix(text, method, call)?.into(),
-        "removeprefix" => text.strip_prefix(&call.required_text(0, "prefix")?).unwrap_or(text).into(),
-        "removesuffix" => text.strip_suffix(&call.required_text(0, "suffix")?).unwrap_or(text).into(),
-        "partition" | "rpartition" => partition(text, method, &call.required_text(0, "sep")?),
-        "split" | "rsplit" => {
-            strings(strings::split(text, call.text(0, "sep")?.as_deref(), call.limit(1, "maxsplit")?, method == "rsplit")?)
+        "removeprefix" => {
+            text.strip_prefix(&call.required_text(0, "prefix")?).unwrap_or(text).into()
         }
+        "removesuffix" => {
+            text.strip_suffix(&call.required_text(0, "suffix")?).unwrap_or(text).into()
+        }
+        "partition" | "rpartition" => partition(text, method, &call.required_text(0, "sep")?),
+        "split" | "rsplit" => strings(strings::split(
+            text,
+            call.text(0, "sep")?.as_deref(),
+            call.limit(1, "maxsplit")?,
+            method == "rsplit",
+        )?),
         "splitlines" => strings(unicode::split_lines(text, call.flag(0, "keepends")?)),
         "join" => {
             let items = sequences::items(call.required(0, "iterable")?)?;
-            limits::joined(&items.iter().filter(|item| !is_omitted(item)).map(text_of).collect::<Result<Vec<_>, _>>()?, text)?.into()
+            limits::joined(
+                &items
+                    .iter()
+                    .filter(|item| !is_omitted(item))
+                    .map(text_of)
+                    .collect::<Result<Vec<_>, _>>()?,
+                text,
+            )?
+            .into()
         }
-        "replace" => {
-            limits::replaced(text, &call.required_text(0, "old")?, &call.required_text(1, "new")?, call.limit(2, "count")?)?.into()
-        }
+        "replace" => limits::replaced(
+            text,
+            &call.required_text(0, "old")?,
+            &call.required_text(1, "new")?,
+            call.limit(2, "count")?,
+        )?
+        .into(),
         "maketrans" => translation_table(call)?,
         "translate" => translate(text, call.required(0, "table")?)?.into(),
-        "encode" => JinjaValue::from_bytes(charset::encode(text, &call.text(0, "encoding")?.unwrap_or_default(), error_handler(call)?)?),
+        "encode" => JinjaValue::from_bytes(charset::encode(
+            text,
+            &call.text(0, "encoding")?.unwrap_or_default(),
+            error_handler(call)?,
+        )?),
         // Binary data from YAML and from modules is a string here.
         "decode" => text.into(),
         _ => return Err(ErrorKind::UnknownMethod.into()),
@@ -86,11 +113,14 @@ pub(super) fn call(text: &str, method: &str, call: &Call) -> Result<JinjaValue, 
 
 /// Returns the `errors` argument of `encode` and `decode`.
 pub(super) fn error_handler(call: &Call) -> Result<charset::OnError, Error> {
-    Ok(call.text(1, "errors")?.map_or(charset::OnError::Default, |name| charset::OnError::named(&name)))
+    Ok(call
+        .text(1, "errors")?
+        .map_or(charset::OnError::Default, |name| charset::OnError::named(&name)))
 }
 
 fn strip<'t>(text: &'t str, method: &str, chars: Option<&str>) -> &'t str {
-    let is_stripped = |c: char| chars.map_or_else(|| unicode::is_space(c), |chars| chars.contains(c));
+    let is_stripped =
+        |c: char| chars.map_or_else(|| unicode::is_space(c), |chars| chars.contains(c));
     match method {
         "lstrip" => text.trim_start_matches(is_stripped),
         "rstrip" => text.trim_end_matches(is_stripped),
@@ -100,7 +130,9 @@ fn strip<'t>(text: &'t str, method: &str, chars: Option<&str>) -> &'t str {
 
 fn pad(text: &str, method: &str, call: &Call) -> Result<String, Error> {
     let width = call.size(0, "width")?.ok_or_else(|| refuse("the argument `width` is missing"))?;
-    let fill = call.text(1, "fillchar")?.unwrap_or_else(|| if method == "zfill" { "0" } else { " " }.to_owned());
+    let fill = call
+        .text(1, "fillchar")?
+        .unwrap_or_else(|| if method == "zfill" { "0" } else { " " }.to_owned());
     let padding = limits::repeated(&fill, width.saturating_sub(text.chars().count()))?;
     Ok(match method {
         "ljust" => format!("{text}{padding}"),
@@ -130,22 +162,27 @@ fn expand_tabs(text: &str, width: usize) -> Result<String, Error> {
     Ok(out)
 }
 
-/// Returns the part between the `start` and `end` arguments with the index at which it starts, or `None` if it would start after its end.
+/// Returns the part between the `start` and `end` arguments with the index at which it starts, or
+/// `None` if it would start after its end.
 fn searched_part<'t>(text: &'t str, call: &Call) -> Result<Option<(usize, &'t str)>, Error> {
     if call.positions.len() < 2 {
         return Ok(Some((0, text)));
     }
     let length = text.chars().count();
-    let start = sequences::bound(call.positions.get(1))?.map_or(0, |index| sequences::from_start(index, length));
-    let end = sequences::bound(call.positions.get(2))?.map_or(length, |index| sequences::from_start(index, length).min(length));
-    let offset = |index: usize| text.char_indices().nth(index).map_or(text.len(), |(offset, _)| offset);
+    let start = sequences::bound(call.positions.get(1))?
+        .map_or(0, |index| sequences::from_start(index, length));
+    let end = sequences::bound(call.positions.get(2))?
+        .map_or(length, |index| sequences::from_start(index, length).min(length));
+    let offset =
+        |index: usize| text.char_indices().nth(index).map_or(text.len(), |(offset, _)| offset);
     Ok((start <= end).then(|| (start, &text[offset(start)..offset(end)])))
 }
 
 fn find(text: &str, method: &str, call: &Call) -> Result<JinjaValue, Error> {
     let wanted = call.required_text(0, "sub")?;
     let found = searched_part(text, call)?.and_then(|(start, part)| {
-        let offset = if method.starts_with('r') { part.rfind(&wanted) } else { part.find(&wanted) }?;
+        let offset =
+            if method.starts_with('r') { part.rfind(&wanted) } else { part.find(&wanted) }?;
         Some(start + part[..offset].chars().count())
     });
     match found {
@@ -157,14 +194,23 @@ fn find(text: &str, method: &str, call: &Call) -> Result<JinjaValue, Error> {
 
 fn has_affix(text: &str, method: &str, call: &Call) -> Result<bool, Error> {
     let given = call.required(0, "prefix")?;
-    let affixes = if matches!(python_type(given), "tuple" | "list") { sequences::items(given)? } else { vec![given.clone()] };
+    let affixes = if matches!(python_type(given), "tuple" | "list") {
+        sequences::items(given)?
+    } else {
+        vec![given.clone()]
+    };
     let part = searched_part(text, call)?;
     for affix in &affixes {
         let Some(affix) = affix.as_str() else {
             argument(affix)?;
-            return Err(refuse(format!("{method}() takes a string or a tuple of strings, not '{}'", python_type(affix))));
+            return Err(refuse(format!(
+                "{method}() takes a string or a tuple of strings, not '{}'",
+                python_type(affix)
+            )));
         };
-        if part.is_some_and(|(_, part)| if method == "startswith" { part.starts_with(affix) } else { part.ends_with(affix) }) {
+        if part.is_some_and(|(_, part)| {
+            if method == "startswith" { part.starts_with(affix) } else { part.ends_with(affix) }
+        }) {
             return Ok(true);
         }
     }
@@ -173,8 +219,12 @@ fn has_affix(text: &str, method: &str, call: &Call) -> Result<bool, Error> {
 
 fn partition(text: &str, method: &str, separator: &str) -> JinjaValue {
     let parts = match method {
-        "partition" => text.split_once(separator).map_or([text, "", ""], |(before, after)| [before, separator, after]),
-        _ => text.rsplit_once(separator).map_or(["", "", text], |(before, after)| [before, separator, after]),
+        "partition" => text
+            .split_once(separator)
+            .map_or([text, "", ""], |(before, after)| [before, separator, after]),
+        _ => text
+            .rsplit_once(separator)
+            .map_or(["", "", text], |(before, after)| [before, separator, after]),
     };
     tuple(parts.map(JinjaValue::from))
 }
@@ -182,7 +232,9 @@ fn partition(text: &str, method: &str, separator: &str) -> JinjaValue {
 fn translation_table(call: &Call) -> Result<JinjaValue, Error> {
     let code = |c: char| JinjaValue::from(u32::from(c));
     if let [mapping] = call.positions.as_slice() {
-        let key = |key: JinjaValue| key.as_str().and_then(|text| text.parse().ok()).map_or(key.clone(), code);
+        let key = |key: JinjaValue| {
+            key.as_str().and_then(|text| text.parse().ok()).map_or(key.clone(), code)
+        };
         return Ok(dict(pairs(mapping)?.into_iter().map(|(from, to)| (key(from), to))));
     }
     let (from, to) = (call.required_text(0, "x")?, call.required_text(1, "y")?);
@@ -190,7 +242,12 @@ fn translation_table(call: &Call) -> Result<JinjaValue, Error> {
         return Err(refuse("the first two arguments of maketrans() must have the same length"));
     }
     let deleted = call.text(2, "z")?.unwrap_or_default();
-    Ok(dict(from.chars().map(code).zip(to.chars().map(code)).chain(deleted.chars().map(|c| (code(c), JinjaValue::from(()))))))
+    Ok(dict(
+        from.chars()
+            .map(code)
+            .zip(to.chars().map(code))
+            .chain(deleted.chars().map(|c| (code(c), JinjaValue::from(())))),
+    ))
 }
 
 fn translate(text: &str, table: &JinjaValue) -> Result<String, Error> {
@@ -199,7 +256,10 @@ fn translate(text: &str, table: &JinjaValue) -> Result<String, Error> {
         match table.get_item(&JinjaValue::from(u32::from(c)))? {
             kept if kept.is_undefined() => out.push(c),
             deleted if deleted.is_none() => {}
-            code if code.is_integer() => out.push(char::from_u32(code.try_into()?).ok_or_else(|| refuse("no character has this code"))?),
+            code if code.is_integer() => out.push(
+                char::from_u32(code.try_into()?)
+                    .ok_or_else(|| refuse("no character has this code"))?,
+            ),
             replacement => out.push_str(&text_of(&replacement)?),
         }
         limits::text(out.len())?;

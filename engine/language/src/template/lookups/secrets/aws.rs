@@ -34,7 +34,11 @@ impl<'a> Store<'a> {
         let secret = text(&["secret_key", "aws_secret_access_key", "aws_secret_key"], &[])?;
         let token = text(&["session_token", "aws_session_token", "aws_security_token"], &[])?;
         let profile = text(&["profile", "aws_profile", "boto_profile"], &[])?;
-        let chosen = Chosen { key: key.zip(secret).map(|(key, secret)| (key, secret, token)), profile, role: None };
+        let chosen = Chosen {
+            key: key.zip(secret).map(|(key, secret)| (key, secret, token)),
+            profile,
+            role: None,
+        };
         let chain = Chain::new(&settings.around, "");
         let of_profile = || chain.profiles.get(chain.profile(&chosen), "region").map(str::to_owned);
         let region = text(&["region", "aws_region"], &["AWS_REGION", "AWS_DEFAULT_REGION"])?.or_else(of_profile).ok_or_else(|| {
@@ -48,11 +52,26 @@ impl<'a> Store<'a> {
 
     /// Calls `ask` with an authenticated AWS client, and caches the response for the run under the
     /// key `question`.
-    fn ask(&self, question: &str, ask: impl FnOnce(&Client<'_>) -> Asked<Value>) -> Result<super::Answer, Error> {
-        let who = format!("{} {} {:?} {:?} {:?}", self.name, self.region, self.url, self.chosen.key, self.chosen.profile);
+    fn ask(
+        &self,
+        question: &str,
+        ask: impl FnOnce(&Client<'_>) -> Asked<Value>,
+    ) -> Result<super::Answer, Error> {
+        let who = format!(
+            "{} {} {:?} {:?} {:?}",
+            self.name, self.region, self.url, self.chosen.key, self.chosen.profile
+        );
         once(self.settings.request, &format!("{who} {question}"), || {
             let chain = Chain::new(&self.settings.around, &self.region);
-            let usual = || endpoint(self.name, &self.region, chain.profile(&self.chosen), &chain.profiles, &self.settings.around);
+            let usual = || {
+                endpoint(
+                    self.name,
+                    &self.region,
+                    chain.profile(&self.chosen),
+                    &chain.profiles,
+                    &self.settings.around,
+                )
+            };
             let client = Client {
                 service: if self.name == "ssm" { "ssm" } else { "secretsmanager" },
                 region: self.region.clone(),
@@ -75,8 +94,15 @@ impl<'a> Store<'a> {
             Some("ParameterNotFound" | "ResourceNotFoundException") => {
                 ("on_missing", Some(format!("Failed to find {what} (ResourceNotFound)")))
             }
-            Some("AccessDeniedException" | "AccessDenied") => ("on_denied", Some(format!("Failed to access {what} (AccessDenied)"))),
-            Some("InvalidRequestException") if failure.notes.iter().any(|note| note.contains("marked") && note.contains("delet")) => {
+            Some("AccessDeniedException" | "AccessDenied") => {
+                ("on_denied", Some(format!("Failed to access {what} (AccessDenied)")))
+            }
+            Some("InvalidRequestException")
+                if failure
+                    .notes
+                    .iter()
+                    .any(|note| note.contains("marked") && note.contains("delet")) =>
+            {
                 ("on_deleted", Some(format!("Failed to find {what} (marked for deletion)")))
             }
             _ => return Err(failed(failure, None)),
@@ -84,18 +110,30 @@ impl<'a> Store<'a> {
         match self.settings.text(&[option], &[], &[])?.as_deref() {
             Some("skip" | "warn") => Ok(None),
             None | Some("error") => Err(failed(failure, said)),
-            Some(other) => Err(refuse(format!("the option `{option}` is error, skip or warn, not {other}"))),
+            Some(other) => {
+                Err(refuse(format!("the option `{option}` is error, skip or warn, not {other}")))
+            }
         }
     }
 }
 
 /// Calls a paginated AWS action until there is no new `NextToken`, and returns the items in `field`
 /// from all pages.
-fn fetch_all_pages(client: &Client<'_>, action: &str, mut body: Json, field: &str) -> Asked<Vec<Json>> {
+fn fetch_all_pages(
+    client: &Client<'_>,
+    action: &str,
+    mut body: Json,
+    field: &str,
+) -> Asked<Vec<Json>> {
     let mut found = Vec::new();
     loop {
         let mut page = client.json(action, &body)?;
-        found.extend(page.get_mut(field).and_then(Json::as_array_mut).map(std::mem::take).unwrap_or_default());
+        found.extend(
+            page.get_mut(field)
+                .and_then(Json::as_array_mut)
+                .map(std::mem::take)
+                .unwrap_or_default(),
+        );
         match page.get_mut("NextToken").map(Json::take).filter(Json::is_string) {
             Some(next) if body.get("NextToken") != Some(&next) => body["NextToken"] = next,
             _ => return Ok(found),
@@ -111,16 +149,22 @@ fn text(json: &Json, name: &str) -> String {
 pub(super) fn parameters(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let store = Store::new(request, "ssm")?;
     let flag = |name: &str, usual: bool| store.settings.flag(name, usual);
-    let (decrypt, by_path, recursive) = (flag("decrypt", true)?, flag("bypath", false)?, flag("recursive", false)?);
+    let (decrypt, by_path, recursive) =
+        (flag("decrypt", true)?, flag("bypath", false)?, flag("recursive", false)?);
     let (short, drop) = (flag("shortnames", false)?, flag("droppath", false)?);
     if short && drop {
-        return Err(refuse("shortnames and droppath are mutually exclusive. They cannot both be set to true."));
+        return Err(refuse(
+            "shortnames and droppath are mutually exclusive. They cannot both be set to true.",
+        ));
     }
     let mut out = Vec::new();
     for term in request.texts() {
         if !by_path {
             let answer = store.ask(&format!("{term} {decrypt}"), |client| {
-                let said = client.json("AmazonSSM.GetParameter", &json!({"Name": term, "WithDecryption": decrypt}))?;
+                let said = client.json(
+                    "AmazonSSM.GetParameter",
+                    &json!({"Name": term, "WithDecryption": decrypt}),
+                )?;
                 Ok(Value::from(text(&said["Parameter"], "Value")))
             })?;
             out.push(store.settled(answer, &format!("SSM parameter {term}"))?.unwrap_or_default());
@@ -128,11 +172,17 @@ pub(super) fn parameters(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         }
         let answer = store.ask(&format!("{term} {decrypt} below {recursive}"), |client| {
             let body = json!({"Path": term, "Recursive": recursive, "WithDecryption": decrypt});
-            let found = fetch_all_pages(client, "AmazonSSM.GetParametersByPath", body, "Parameters")?;
+            let found =
+                fetch_all_pages(client, "AmazonSSM.GetParametersByPath", body, "Parameters")?;
             if found.is_empty() {
-                return Err(Box::new(Failure::new(format!("there is no parameter below {term}")).code("ParameterNotFound")));
+                return Err(Box::new(
+                    Failure::new(format!("there is no parameter below {term}"))
+                        .code("ParameterNotFound"),
+                ));
             }
-            Ok(Value::map(found.iter().map(|one| (text(one, "Name"), Value::from(text(one, "Value"))))))
+            Ok(Value::map(
+                found.iter().map(|one| (text(one, "Name"), Value::from(text(one, "Value")))),
+            ))
         })?;
         let Some(found) = store.settled(answer, &format!("SSM parameter path {term}"))? else {
             out.push(Value::Null);
@@ -143,7 +193,12 @@ pub(super) fn parameters(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             (name, _, true) => name.strip_prefix(term.as_str()).unwrap_or(&name).to_owned(),
             (name, ..) => name,
         };
-        let found: Map = found.as_map().into_iter().flatten().map(|(name, value)| (Value::from(renamed(name)), value.clone())).collect();
+        let found: Map = found
+            .as_map()
+            .into_iter()
+            .flatten()
+            .map(|(name, value)| (Value::from(renamed(name)), value.clone()))
+            .collect();
         out.push(found.into());
     }
     Ok(out)
@@ -162,15 +217,22 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         if by_path {
             let answer = store.ask(&format!("below {term}"), |client| {
                 let body = json!({"Filters": [{"Key": "name", "Values": [term]}]});
-                let names = fetch_all_pages(client, "secretsmanager.ListSecrets", body, "SecretList")?;
+                let names =
+                    fetch_all_pages(client, "secretsmanager.ListSecrets", body, "SecretList")?;
                 let names: Vec<String> = names.iter().map(|secret| text(secret, "Name")).collect();
-                let found = services::side_by_side(&names, |name| get_secret_value(client, &json!({"SecretId": name})))?;
+                let found = services::side_by_side(&names, |name| {
+                    get_secret_value(client, &json!({"SecretId": name}))
+                })?;
                 Ok(Value::map(names.into_iter().zip(found)))
             })?;
             out.extend(store.settled(answer, &format!("secret path {term}"))?);
             continue;
         }
-        let (name, way) = if nested { term.split_once('.').unwrap_or((term.as_str(), "")) } else { (term.as_str(), "") };
+        let (name, way) = if nested {
+            term.split_once('.').unwrap_or((term.as_str(), ""))
+        } else {
+            (term.as_str(), "")
+        };
         let mut body = json!({"SecretId": name});
         for (field, value) in [("VersionId", &id), ("VersionStage", &stage)] {
             if let Some(value) = value {
@@ -183,11 +245,20 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             out.push(found);
             continue;
         }
-        let inside = Value::parse_json(&found.to_string()).map_err(|_| refuse(format!("the secret {name} holds no JSON")))?;
+        let inside = Value::parse_json(&found.to_string())
+            .map_err(|_| refuse(format!("the secret {name} holds no JSON")))?;
         let value = way.split('.').try_fold(inside, |at, key| at.get(key).cloned());
-        out.push(value.ok_or_else(|| refuse(format!("Successfully retrieved secret but there exists no key {way} in the secret")))?);
+        out.push(value.ok_or_else(|| {
+            refuse(format!(
+                "Successfully retrieved secret but there exists no key {way} in the secret"
+            ))
+        })?);
     }
-    Ok(if join { vec![Value::from(out.iter().map(ToString::to_string).collect::<String>())] } else { out })
+    Ok(if join {
+        vec![Value::from(out.iter().map(ToString::to_string).collect::<String>())]
+    } else {
+        out
+    })
 }
 
 /// Calls `GetSecretValue` and returns the secret's string, or its binary value decoded as text.

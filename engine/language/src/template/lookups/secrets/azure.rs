@@ -30,19 +30,26 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     }
     let mut out = Vec::new();
     for term in request.texts() {
-        let path = format!("/secrets/{}?api-version=7.4", term.split('/').map(encoded).collect::<Vec<_>>().join("/"));
+        let path = format!(
+            "/secrets/{}?api-version=7.4",
+            term.split('/').map(encoded).collect::<Vec<_>>().join("/")
+        );
         let mut who: Vec<_> = chosen.fields.iter().collect();
         who.sort();
-        let answer = once(request, &format!("azure {url} {path} {:?} {who:?}", chosen.source), || {
-            let said = Account::find(&chosen, &settings.around)?.vault(&url)?.get(&path)?;
-            let value = said.get("value").and_then(serde_json::Value::as_str);
-            let value = value.ok_or_else(|| Failure::new(format!("the key vault says nothing of `{term}`")))?;
-            Ok((Value::str(value), None))
-        })?;
+        let answer =
+            once(request, &format!("azure {url} {path} {:?} {who:?}", chosen.source), || {
+                let said = Account::find(&chosen, &settings.around)?.vault(&url)?.get(&path)?;
+                let value = said.get("value").and_then(serde_json::Value::as_str);
+                let value = value.ok_or_else(|| {
+                    Failure::new(format!("the key vault says nothing of `{term}`"))
+                })?;
+                Ok((Value::str(value), None))
+            })?;
         match answer {
             Ok(secret) => out.push(secret),
             Err(failure) => {
-                let said = (failure.status == Some(404)).then(|| format!("Failed to fetch secret {term} from {url}."));
+                let said = (failure.status == Some(404))
+                    .then(|| format!("Failed to fetch secret {term} from {url}."));
                 return Err(failed(failure, said));
             }
         }

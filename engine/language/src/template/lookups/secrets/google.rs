@@ -20,28 +20,47 @@ use services::{Api, Failure, Result as Asked, encoded};
 pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let settings = Settings::new(request);
     let text = |names: &[&str], environment: &[&str]| settings.text(names, &[], environment);
-    let contents = settings.value(&["service_account_contents", "service_account_info"], &[], &["GCP_SERVICE_ACCOUNT_CONTENTS"])?;
+    let contents = settings.value(
+        &["service_account_contents", "service_account_info"],
+        &[],
+        &["GCP_SERVICE_ACCOUNT_CONTENTS"],
+    )?;
     let chosen = Chosen {
         kind: text(&["auth_kind"], &["GCP_AUTH_KIND"])?,
         file: text(&["service_account_file"], &["GCP_SERVICE_ACCOUNT_FILE"])?,
         // Templating may already have converted the JSON to a dictionary.
-        contents: contents
-            .map(|value| if value.as_map().is_some() { value.revealed().to_json().to_string() } else { value.reveal().to_string() }),
+        contents: contents.map(|value| {
+            if value.as_map().is_some() {
+                value.revealed().to_json().to_string()
+            } else {
+                value.reveal().to_string()
+            }
+        }),
         email: text(&["service_account_email"], &["GCP_SERVICE_ACCOUNT_EMAIL"])?,
         token: text(&["access_token"], &["GCP_ACCESS_TOKEN"])?,
         scopes: match settings.value(&["scopes"], &[], &[])? {
-            Some(scopes) => scopes.as_list().map_or_else(|| vec![scopes.to_string()], |all| all.iter().map(ToString::to_string).collect()),
+            Some(scopes) => scopes.as_list().map_or_else(
+                || vec![scopes.to_string()],
+                |all| all.iter().map(ToString::to_string).collect(),
+            ),
             None => vec!["https://www.googleapis.com/auth/cloud-platform".into()],
         },
     };
     let project = text(&["project"], &["GCP_PROJECT"])?;
-    let project = project
-        .ok_or_else(|| failed(Failure::new("the project of Google Cloud is not known").hint("set `project`, or GCP_PROJECT"), None))?;
+    let project = project.ok_or_else(|| {
+        failed(
+            Failure::new("the project of Google Cloud is not known")
+                .hint("set `project`, or GCP_PROJECT"),
+            None,
+        )
+    })?;
     let version = text(&["version"], &[])?.unwrap_or_else(|| "latest".into());
     let location = text(&["location"], &[])?;
     let on_error = text(&["on_error"], &[])?.unwrap_or_else(|| "strict".into());
     if !matches!(on_error.as_str(), "strict" | "warn" | "ignore") {
-        return Err(refuse(format!("the option `on_error` is strict, warn or ignore, not {on_error}")));
+        return Err(refuse(format!(
+            "the option `on_error` is strict, warn or ignore, not {on_error}"
+        )));
     }
     let mut names: Vec<String> = request.texts().collect();
     names.extend(text(&["key", "name", "secret", "secret_id"], &[])?);
@@ -50,32 +69,57 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     }
     // Regional secrets are available only from the regional endpoint.
     let (usual, place) = match &location {
-        Some(location) => (format!("https://secretmanager.{location}.rep.googleapis.com/v1"), format!("/locations/{}", encoded(location))),
+        Some(location) => (
+            format!("https://secretmanager.{location}.rep.googleapis.com/v1"),
+            format!("/locations/{}", encoded(location)),
+        ),
         None => ("https://secretmanager.googleapis.com/v1".to_owned(), String::new()),
     };
     let mut out = Vec::new();
     for name in names {
-        let path = format!("/projects/{}{place}/secrets/{}/versions/{}:access", encoded(&project), encoded(&name), encoded(&version));
-        let who = format!("{:?} {:?} {:?} {:?} {:?}", chosen.kind, chosen.file, chosen.contents, chosen.email, chosen.token);
+        let path = format!(
+            "/projects/{}{place}/secrets/{}/versions/{}:access",
+            encoded(&project),
+            encoded(&name),
+            encoded(&version)
+        );
+        let who = format!(
+            "{:?} {:?} {:?} {:?} {:?}",
+            chosen.kind, chosen.file, chosen.contents, chosen.email, chosen.token
+        );
         let answer = once(request, &format!("google {usual} {path} {who}"), || {
-            let api = google::api("Google Secret Manager", "secretmanager", &usual, &chosen, &settings.around)?;
+            let api = google::api(
+                "Google Secret Manager",
+                "secretmanager",
+                &usual,
+                &chosen,
+                &settings.around,
+            )?;
             let said = match api.get(&path) {
                 // If the latest version is disabled, use the newest enabled one.
-                Err(failure) if version == "latest" && failure.status == Some(400) => api.get(&newest(&api, &path)?)?,
+                Err(failure) if version == "latest" && failure.status == Some(400) => {
+                    api.get(&newest(&api, &path)?)?
+                }
                 said => said?,
             };
-            let data = said.pointer("/payload/data").and_then(serde_json::Value::as_str).unwrap_or_default();
-            let bytes = BASE64
-                .decode(data.as_bytes())
-                .map_err(|e| Failure::new(format!("the secret `{name}` is no Base64")).note(e.to_string()))?;
+            let data = said
+                .pointer("/payload/data")
+                .and_then(serde_json::Value::as_str)
+                .unwrap_or_default();
+            let bytes = BASE64.decode(data.as_bytes()).map_err(|e| {
+                Failure::new(format!("the secret `{name}` is no Base64")).note(e.to_string())
+            })?;
             Ok((Value::from(byte_text::lossless(&bytes)), None))
         })?;
         match answer {
             Ok(secret) => out.push(secret),
             Err(_) if on_error != "strict" => out.push(Value::str("")),
             Err(failure) => {
-                let code =
-                    failure.status.map(|status| format!("client error encountered while looking for secret '{name}', code: {status}"));
+                let code = failure.status.map(|status| {
+                    format!(
+                        "client error encountered while looking for secret '{name}', code: {status}"
+                    )
+                });
                 return Err(failed(failure, code));
             }
         }
@@ -83,12 +127,16 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     Ok(out)
 }
 
-/// Returns the API path of a secret's newest enabled version, given the path of its `latest` version.
+/// Returns the API path of a secret's newest enabled version, given the path of its `latest`
+/// version.
 fn newest(api: &Api<'_>, latest: &str) -> Asked<String> {
     let root = latest.trim_end_matches("/latest:access");
     let listed = api.get(&format!("{root}?filter=state:ENABLED"))?;
-    let numbers =
-        listed["versions"].as_array().into_iter().flatten().filter_map(|one| one["name"].as_str()?.rsplit('/').next()?.parse().ok());
+    let numbers = listed["versions"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(|one| one["name"].as_str()?.rsplit('/').next()?.parse().ok());
     let newest: Option<u64> = numbers.max();
     newest
         .map(|number| format!("{root}/{number}:access"))

@@ -18,23 +18,32 @@ use std::time::Duration;
 /// use.
 fn option(settings: &Settings<'_>, names: &[&str], own: &[&str]) -> Result<Option<String>, Error> {
     let name = names.first().copied().unwrap_or_default();
-    let (variable, upper) = (format!("ansible_hashi_vault_{name}"), format!("ANSIBLE_HASHI_VAULT_{}", name.to_uppercase()));
-    let environment: Vec<&str> = std::iter::once(upper.as_str()).chain(own.iter().copied()).collect();
+    let (variable, upper) = (
+        format!("ansible_hashi_vault_{name}"),
+        format!("ANSIBLE_HASHI_VAULT_{}", name.to_uppercase()),
+    );
+    let environment: Vec<&str> =
+        std::iter::once(upper.as_str()).chain(own.iter().copied()).collect();
     settings.text(names, &[&variable], &environment)
 }
 
 /// Authentication methods that only the Python collection supports.
 const DELEGATED_AUTH_METHODS: [&str; 3] = ["aws_iam", "azure", "gcp"];
 
-/// Returns a description of the configured `auth_method` if only the Python collection supports it (`DELEGATED_AUTH_METHODS`), else `None`.
+/// Returns a description of the configured `auth_method` if only the Python collection supports it
+/// (`DELEGATED_AUTH_METHODS`), else `None`.
 fn delegated_auth_method(request: &Request<'_>) -> Result<Option<String>, Error> {
-    let of_term =
-        request.texts().find_map(|term| term.split_whitespace().find_map(|word| word.strip_prefix("auth_method=").map(str::to_owned)));
+    let of_term = request.texts().find_map(|term| {
+        term.split_whitespace()
+            .find_map(|word| word.strip_prefix("auth_method=").map(str::to_owned))
+    });
     let method = match of_term {
         Some(method) => Some(method),
         None => option(&Settings::new(request), &["auth_method"], &[])?,
     };
-    Ok(method.filter(|method| DELEGATED_AUTH_METHODS.contains(&method.as_str())).map(|method| format!("the login `{method}`")))
+    Ok(method
+        .filter(|method| DELEGATED_AUTH_METHODS.contains(&method.as_str()))
+        .map(|method| format!("the login `{method}`")))
 }
 
 /// A Vault server and the settings for authenticating to it.
@@ -54,23 +63,36 @@ impl<'a> VaultClient<'a> {
         )?;
         let url = url.ok_or_else(|| {
             failed(
-                Failure::new("the vault's address is not known").hint("set VAULT_ADDR, `ansible_hashi_vault_url` or the option `url`"),
+                Failure::new("the vault's address is not known")
+                    .hint("set VAULT_ADDR, `ansible_hashi_vault_url` or the option `url`"),
                 None,
             )
         })?;
-        let unchecked = match settings.text(&["validate_certs"], &["ansible_hashi_vault_validate_certs"], &[])? {
+        let unchecked = match settings.text(
+            &["validate_certs"],
+            &["ansible_hashi_vault_validate_certs"],
+            &[],
+        )? {
             Some(text) => matches!(text.to_lowercase().as_str(), "false" | "no" | "0" | "off"),
-            None => settings.around.flag("VAULT_SKIP_VERIFY") || settings.around.flag("BAO_SKIP_VERIFY"),
+            None => {
+                settings.around.flag("VAULT_SKIP_VERIFY") || settings.around.flag("BAO_SKIP_VERIFY")
+            }
         };
-        let path = |names: &[&str], own: &[&str]| Ok::<_, Error>(option(&settings, names, own)?.map(|path| settings.around.path(&path)));
+        let path = |names: &[&str], own: &[&str]| {
+            Ok::<_, Error>(option(&settings, names, own)?.map(|path| settings.around.path(&path)))
+        };
         let certificate = path(&["cert_auth_public_key"], &[])?;
         let server = Server {
             url,
             namespace: option(&settings, &["namespace"], &["VAULT_NAMESPACE", "BAO_NAMESPACE"])?,
             ca: path(&["ca_cert", "cacert"], &["VAULT_CACERT", "BAO_CACERT"])?,
             unchecked,
-            certificate: certificate.map(|file| Ok::<_, Error>((file, path(&["cert_auth_private_key"], &[])?))).transpose()?,
-            timeout: option(&settings, &["timeout"], &[])?.and_then(|text| text.parse().ok()).map(Duration::from_secs),
+            certificate: certificate
+                .map(|file| Ok::<_, Error>((file, path(&["cert_auth_private_key"], &[])?)))
+                .transpose()?,
+            timeout: option(&settings, &["timeout"], &[])?
+                .and_then(|text| text.parse().ok())
+                .map(Duration::from_secs),
         };
         let who = format!("{} {:?}", server.url, server.namespace);
         Ok(VaultClient { settings, server, who })
@@ -79,17 +101,26 @@ impl<'a> VaultClient<'a> {
     /// Returns the Vault token for the configured `auth_method`, logging in at most once per run or
     /// lease. Returns `None` for the method `none`.
     fn token(&mut self) -> Result<Option<String>, Error> {
-        let method = option(&self.settings, &["auth_method"], &[])?.unwrap_or_else(|| "token".into());
+        let method =
+            option(&self.settings, &["auth_method"], &[])?.unwrap_or_else(|| "token".into());
         let own = |name: &str| option(&self.settings, &[name], &[]);
-        let needed = |name: &str| own(name)?.ok_or_else(|| refuse(format!("the login `{method}` of the vault needs `{name}`")));
+        let needed = |name: &str| {
+            own(name)?
+                .ok_or_else(|| refuse(format!("the login `{method}` of the vault needs `{name}`")))
+        };
         let mut fields: Vec<(&str, String)> = Vec::new();
         let mut user = None;
         match method.as_str() {
             "none" => return Ok(None),
             "token" => {
-                let token = option(&self.settings, &["token"], &["VAULT_TOKEN", "BAO_TOKEN"])?.or_else(|| self.token_file());
+                let token = option(&self.settings, &["token"], &["VAULT_TOKEN", "BAO_TOKEN"])?
+                    .or_else(|| self.token_file());
                 let token = token.ok_or_else(|| {
-                    failed(Failure::new("there is no token for the vault").hint("log in with `vault login`, or set VAULT_TOKEN"), None)
+                    failed(
+                        Failure::new("there is no token for the vault")
+                            .hint("log in with `vault login`, or set VAULT_TOKEN"),
+                        None,
+                    )
                 })?;
                 self.who += &token;
                 return Ok(Some(token));
@@ -109,14 +140,20 @@ impl<'a> VaultClient<'a> {
             "cert" => fields.extend(own("role_id")?.map(|name| ("name", name))),
             _ => {
                 let known = "token, userpass, ldap, approle, jwt, cert or none";
-                return Err(refuse(format!("the login `{method}` of the vault is not supported; there is {known}")));
+                return Err(refuse(format!(
+                    "the login `{method}` of the vault is not supported; there is {known}"
+                )));
             }
         }
         let mount = own("mount_point")?;
         self.who += &format!(" {method} {mount:?} {user:?} {fields:?}");
-        let path = [mount.as_deref().unwrap_or(&method).trim_matches('/'), "login"].into_iter().chain(user.as_deref()).collect::<Vec<_>>();
+        let path = [mount.as_deref().unwrap_or(&method).trim_matches('/'), "login"]
+            .into_iter()
+            .chain(user.as_deref())
+            .collect::<Vec<_>>();
         let answer = once(self.settings.request, &format!("login {}", self.who), || {
-            let session = Session { server: &self.server, token: None, around: &self.settings.around };
+            let session =
+                Session { server: &self.server, token: None, around: &self.settings.around };
             let (token, lasts) = session.log_in(&path.join("/"), &fields)?;
             Ok((Value::from(token), lasts))
         })?;
@@ -125,25 +162,41 @@ impl<'a> VaultClient<'a> {
 
     /// Returns the token in the file that `vault login` writes, by default `~/.vault-token`.
     fn token_file(&self) -> Option<String> {
-        let text = |name: &str, usual: &str| option(&self.settings, &[name], &[]).ok().flatten().unwrap_or_else(|| usual.to_owned());
-        let path: PathBuf = self.settings.around.path(&text("token_path", "~/")).join(text("token_file", ".vault-token"));
-        std::fs::read_to_string(path).ok().map(|token| token.trim().to_owned()).filter(|token| !token.is_empty())
+        let text = |name: &str, usual: &str| {
+            option(&self.settings, &[name], &[]).ok().flatten().unwrap_or_else(|| usual.to_owned())
+        };
+        let path: PathBuf = self
+            .settings
+            .around
+            .path(&text("token_path", "~/"))
+            .join(text("token_file", ".vault-token"));
+        std::fs::read_to_string(path)
+            .ok()
+            .map(|token| token.trim().to_owned())
+            .filter(|token| !token.is_empty())
     }
 
-    /// Returns Vault's whole response for a path, cached for the run or its lease; `None` if the path does not exist.
+    /// Returns Vault's whole response for a path, cached for the run or its lease; `None` if the
+    /// path does not exist.
     fn read(&self, path: &str, token: Option<&str>) -> Result<Option<Value>, Error> {
         let answer = once(self.settings.request, &format!("vault {} {path}", self.who), || {
-            let said = Session { server: &self.server, token, around: &self.settings.around }.read(path)?;
+            let said = Session { server: &self.server, token, around: &self.settings.around }
+                .read(path)?;
             // A dynamic secret is valid only for the duration of its lease.
-            let lease = said.as_ref().filter(|said| said["lease_id"].as_str().is_some_and(|id| !id.is_empty()));
-            let lasts = lease.and_then(|said| said["lease_duration"].as_u64()).map(|seconds| Duration::from_secs(seconds * 9 / 10));
+            let lease = said
+                .as_ref()
+                .filter(|said| said["lease_id"].as_str().is_some_and(|id| !id.is_empty()));
+            let lasts = lease
+                .and_then(|said| said["lease_duration"].as_u64())
+                .map(|seconds| Duration::from_secs(seconds * 9 / 10));
             Ok((said.map_or(Value::Null, |said| Value::from_json(&said)), lasts))
         })?;
         match answer {
             Ok(Value::Null) => Ok(None),
             Ok(said) => Ok(Some(said)),
             Err(failure) => {
-                let said = (failure.status == Some(403)).then(|| format!("Forbidden: Permission Denied to secret '{path}'."));
+                let said = (failure.status == Some(403))
+                    .then(|| format!("Forbidden: Permission Denied to secret '{path}'."));
                 Err(failed(failure, said))
             }
         }
@@ -168,30 +221,49 @@ pub(super) fn any(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             match word.split_once('=') {
                 Some((name, value)) => settings.term.insert(name.to_owned(), value.to_owned()),
                 None if number == 0 => settings.term.insert("secret".into(), word.to_owned()),
-                None => return Err(refuse(format!("hashi_vault lookup plugin needs key=value pairs, but received {word}"))),
+                None => {
+                    return Err(refuse(format!(
+                        "hashi_vault lookup plugin needs key=value pairs, but received {word}"
+                    )));
+                }
             };
         }
-        let secret = settings.text(&["secret"], &[], &[])?.ok_or_else(|| refuse("the lookup `hashi_vault` needs the path of a secret"))?;
-        let (path, field) = secret.split_once(':').map_or((secret.as_str(), None), |(path, field)| (path, Some(field)));
-        let format = settings.text(&["return_format", "as"], &[], &[])?.unwrap_or_else(|| "dict".into());
+        let secret = settings
+            .text(&["secret"], &[], &[])?
+            .ok_or_else(|| refuse("the lookup `hashi_vault` needs the path of a secret"))?;
+        let (path, field) = secret
+            .split_once(':')
+            .map_or((secret.as_str(), None), |(path, field)| (path, Some(field)));
+        let format =
+            settings.text(&["return_format", "as"], &[], &[])?.unwrap_or_else(|| "dict".into());
         let mut asked = VaultClient::new(settings)?;
         let token = asked.token()?;
         let said = asked.read(path, token.as_deref())?;
-        let said = said.ok_or_else(|| missing(path, format!("The secret '{path}' doesn't seem to exist.")))?;
+        let said = said
+            .ok_or_else(|| missing(path, format!("The secret '{path}' doesn't seem to exist.")))?;
         if format == "raw" {
             out.push(said);
             continue;
         }
         let data = said.get("data").cloned().unwrap_or_default();
         // KV version 2 wraps the secret together with metadata.
-        let inner = data.get("data").filter(|inner| inner.as_map().is_some() && data.get("metadata").is_some()).cloned();
+        let inner = data
+            .get("data")
+            .filter(|inner| inner.as_map().is_some() && data.get("metadata").is_some())
+            .cloned();
         let data = inner.unwrap_or(data);
         match (field, format.as_str()) {
             (Some(field), _) => {
-                let words = || refuse(format!("The secret {path} does not contain the field '{field}'. for hashi_vault lookup"));
+                let words = || {
+                    refuse(format!(
+                        "The secret {path} does not contain the field '{field}'. for hashi_vault lookup"
+                    ))
+                };
                 out.push(data.get(field).cloned().ok_or_else(words)?);
             }
-            (None, "values") => out.extend(data.as_map().into_iter().flat_map(|pairs| pairs.values().cloned())),
+            (None, "values") => {
+                out.extend(data.as_map().into_iter().flat_map(|pairs| pairs.values().cloned()))
+            }
             _ => out.push(data),
         }
     }
@@ -215,17 +287,27 @@ fn read_terms(
 
 /// Implements the `vault_read` lookup: returns Vault's whole response for each path.
 pub(super) fn read(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let found = |path: &str, said: Option<Value>| said.ok_or_else(|| missing(path, format!("The path '{path}' doesn't seem to exist.")));
+    let found = |path: &str, said: Option<Value>| {
+        said.ok_or_else(|| missing(path, format!("The path '{path}' doesn't seem to exist.")))
+    };
     read_terms("community.hashi_vault.vault_read", request, str::to_owned, found)
 }
 
 /// Implements the `vault_list` lookup: returns Vault's whole response to listing each path.
 pub(super) fn list(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let found = |path: &str, said: Option<Value>| said.ok_or_else(|| missing(path, format!("The path '{path}' doesn't seem to exist.")));
-    read_terms("community.hashi_vault.vault_list", request, |path| format!("{path}?list=true"), found)
+    let found = |path: &str, said: Option<Value>| {
+        said.ok_or_else(|| missing(path, format!("The path '{path}' doesn't seem to exist.")))
+    };
+    read_terms(
+        "community.hashi_vault.vault_list",
+        request,
+        |path| format!("{path}?list=true"),
+        found,
+    )
 }
 
-/// Returns the `engine_mount_point` option without surrounding slashes, or `usual` if it is not set.
+/// Returns the `engine_mount_point` option without surrounding slashes, or `usual` if it is not
+/// set.
 fn engine(request: &Request<'_>, usual: &str) -> Result<String, Error> {
     let given = option(&Settings::new(request), &["engine_mount_point"], &[])?;
     Ok(given.as_deref().unwrap_or(usual).trim_matches('/').to_owned())
@@ -240,12 +322,25 @@ pub(super) fn first_version(request: &Request<'_>) -> Result<Vec<Value>, Error> 
         |term| format!("{engine}/{term}"),
         |term, said| {
             let said = said.ok_or_else(|| {
-                missing(&format!("{engine}/{term}"), format!("Invalid or missing path ['{engine}/{term}']. Check the path."))
+                missing(
+                    &format!("{engine}/{term}"),
+                    format!("Invalid or missing path ['{engine}/{term}']. Check the path."),
+                )
             })?;
             let data = said.get("data").cloned().unwrap_or_default();
-            let about = said.as_map().into_iter().flatten().filter(|(name, _)| name.as_str() != Some("data"));
-            let about: protocol::value::Map = about.map(|(name, value)| (name.clone(), value.clone())).collect();
-            Ok(Value::map([("raw", said.clone()), ("data", data.clone()), ("secret", data), ("metadata", about.into())]))
+            let about = said
+                .as_map()
+                .into_iter()
+                .flatten()
+                .filter(|(name, _)| name.as_str() != Some("data"));
+            let about: protocol::value::Map =
+                about.map(|(name, value)| (name.clone(), value.clone())).collect();
+            Ok(Value::map([
+                ("raw", said.clone()),
+                ("data", data.clone()),
+                ("secret", data),
+                ("metadata", about.into()),
+            ]))
         },
     )
 }
@@ -254,14 +349,16 @@ pub(super) fn first_version(request: &Request<'_>) -> Result<Vec<Value>, Error> 
 /// version.
 pub(super) fn second_version(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let engine = engine(request, "secret")?;
-    let version = request.text("version")?.filter(|version| !matches!(version.as_str(), "" | "None"));
+    let version =
+        request.text("version")?.filter(|version| !matches!(version.as_str(), "" | "None"));
     let query = version.as_ref().map_or_else(String::new, |version| format!("?version={version}"));
     read_terms(
         "community.hashi_vault.vault_kv2_get",
         request,
         |term| format!("{engine}/data/{term}{query}"),
         |term, said| {
-            let part = |name: &str| said.as_ref().and_then(|said| said.get("data")?.get(name)).cloned();
+            let part =
+                |name: &str| said.as_ref().and_then(|said| said.get("data")?.get(name)).cloned();
             // A deleted version still has metadata.
             let secret = part("data").filter(|secret| !matches!(secret, Value::Null)).ok_or_else(|| {
                 let version = version.as_deref().unwrap_or("latest");
@@ -271,7 +368,12 @@ pub(super) fn second_version(request: &Request<'_>) -> Result<Vec<Value>, Error>
             })?;
             let raw = said.clone().unwrap_or_default();
             let data = raw.get("data").cloned().unwrap_or_default();
-            Ok(Value::map([("raw", raw), ("data", data), ("secret", secret), ("metadata", part("metadata").unwrap_or_default())]))
+            Ok(Value::map([
+                ("raw", raw),
+                ("data", data),
+                ("secret", secret),
+                ("metadata", part("metadata").unwrap_or_default()),
+            ]))
         },
     )
 }

@@ -13,8 +13,8 @@ use protocol::value::Value;
 use services::Failure;
 use std::process::{Command, Stdio};
 
-/// Runs a program with these environment variables and returns its stdout, cached for the run. `install` is the hint shown if it cannot be
-/// started.
+/// Runs a program with these environment variables and returns its stdout, cached for the run.
+/// `install` is the hint shown if it cannot be started.
 fn cached_stdout(
     request: &Request<'_>,
     program: &str,
@@ -24,14 +24,24 @@ fn cached_stdout(
 ) -> Result<super::Answer, Error> {
     once(request, &format!("{program} {args:?} {variables:?}"), || {
         let mut command = Command::new(program);
-        command.args(args).envs(variables.iter().map(|(name, value)| (*name, value))).stdin(Stdio::null());
-        let output =
-            command.output().map_err(|e| Box::new(Failure::new(format!("cannot start `{program}`")).note(e.to_string()).hint(install)))?;
+        command
+            .args(args)
+            .envs(variables.iter().map(|(name, value)| (*name, value)))
+            .stdin(Stdio::null());
+        let output = command.output().map_err(|e| {
+            Box::new(
+                Failure::new(format!("cannot start `{program}`")).note(e.to_string()).hint(install),
+            )
+        })?;
         if output.status.success() {
             return Ok((Value::from(byte_text::lossless(&output.stdout)), None));
         }
         let said = String::from_utf8_lossy(&output.stderr).trim().to_owned();
-        Err(Box::new(Failure::new(format!("`{program}` refuses")).note(if said.is_empty() { output.status.to_string() } else { said })))
+        Err(Box::new(Failure::new(format!("`{program}` refuses")).note(if said.is_empty() {
+            output.status.to_string()
+        } else {
+            said
+        })))
     })
 }
 
@@ -39,8 +49,12 @@ fn cached_stdout(
 pub(super) fn pass(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let settings = Settings::new(request);
     let text = |name: &str, environment: &[&str]| settings.text(&[name], &[], environment);
-    let makes = |word: &str| ["create=", "overwrite=", "missing=create"].iter().any(|option| word.starts_with(option));
-    let made = settings.flag("create", false)? || settings.flag("overwrite", false)? || text("missing", &[])?.as_deref() == Some("create");
+    let makes = |word: &str| {
+        ["create=", "overwrite=", "missing=create"].iter().any(|option| word.starts_with(option))
+    };
+    let made = settings.flag("create", false)?
+        || settings.flag("overwrite", false)?
+        || text("missing", &[])?.as_deref() == Some("create");
     if made || request.texts().any(|term| term.split_whitespace().any(makes)) {
         return by_collection(request, "community.general.passwordstore", "making passwords");
     }
@@ -48,39 +62,68 @@ pub(super) fn pass(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         Some(folder) => vec![("PASSWORD_STORE_DIR", folder)],
         None => Vec::new(),
     };
-    let program = if text("backend", &[])?.as_deref() == Some("gopass") { "gopass" } else { "pass" };
+    let program =
+        if text("backend", &[])?.as_deref() == Some("gopass") { "gopass" } else { "pass" };
     let mut out = Vec::new();
     for term in request.texts() {
         // `example/test subkey=user` is the older form.
         let mut words = term.split_whitespace();
         let name = words.next().unwrap_or_default().to_owned();
-        let given = |option: &str| term.split_whitespace().find_map(|word| word.strip_prefix(option)?.strip_prefix('=').map(str::to_owned));
-        let option = |option: &str| given(option).map_or_else(|| text(option, &[]), |value| Ok(Some(value)));
+        let given = |option: &str| {
+            term.split_whitespace()
+                .find_map(|word| word.strip_prefix(option)?.strip_prefix('=').map(str::to_owned))
+        };
+        let option =
+            |option: &str| given(option).map_or_else(|| text(option, &[]), |value| Ok(Some(value)));
         let args = ["show".to_owned(), name.clone()];
-        let said = match cached_stdout(request, program, &args, &folder, "install it, or ask another store")? {
+        let said = match cached_stdout(
+            request,
+            program,
+            &args,
+            &folder,
+            "install it, or ask another store",
+        )? {
             Ok(said) => said.to_string(),
-            Err(failure) if failure.notes.iter().any(|note| note.contains("not in the password store")) => {
+            Err(failure)
+                if failure.notes.iter().any(|note| note.contains("not in the password store")) =>
+            {
                 match option("missing")?.as_deref() {
                     Some("empty" | "warn") => {
                         out.push(Value::Null);
                         continue;
                     }
-                    _ => return Err(failed(failure, Some(format!("passwordstore: passname {name} not found and missing=error is set")))),
+                    _ => {
+                        return Err(failed(
+                            failure,
+                            Some(format!(
+                                "passwordstore: passname {name} not found and missing=error is set"
+                            )),
+                        ));
+                    }
                 }
             }
             Err(failure) => return Err(failed(failure, None)),
         };
-        if option("returnall")?.is_some_and(|all| matches!(all.to_lowercase().as_str(), "true" | "yes" | "1")) {
+        if option("returnall")?
+            .is_some_and(|all| matches!(all.to_lowercase().as_str(), "true" | "yes" | "1"))
+        {
             out.push(Value::str(said.trim_end_matches('\n')));
             continue;
         }
         out.push(match option("subkey")?.as_deref() {
             None | Some("password") => Value::str(said.lines().next().unwrap_or_default()),
             Some(key) => {
-                let value = said.lines().skip(1).find_map(|line| line.split_once(':').filter(|(name, _)| name.trim() == key));
+                let value = said
+                    .lines()
+                    .skip(1)
+                    .find_map(|line| line.split_once(':').filter(|(name, _)| name.trim() == key));
                 match (value, option("missing_subkey")?.as_deref()) {
                     (Some((_, value)), _) => Value::str(value.trim()),
-                    (None, Some("error")) => return Err(refuse(format!("passwordstore: subkey {key} for passname {name} not found"))),
+                    (None, Some("error")) => {
+                        return Err(refuse(format!(
+                            "passwordstore: subkey {key} for passname {name} not found"
+                        )));
+                    }
                     (None, _) => Value::Null,
                 }
             }
@@ -101,8 +144,10 @@ pub(super) fn onepassword(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     .into_iter()
     .filter_map(|(name, value)| Some((name, value?)))
     .collect();
-    let (field, section) =
-        (text(&["field"])?.unwrap_or_else(|| "password".into()).to_lowercase(), text(&["section"])?.map(|name| name.to_lowercase()));
+    let (field, section) = (
+        text(&["field"])?.unwrap_or_else(|| "password".into()).to_lowercase(),
+        text(&["section"])?.map(|name| name.to_lowercase()),
+    );
     let mut out = Vec::new();
     for term in request.texts() {
         let is_reference = term.starts_with("op://");
@@ -111,25 +156,38 @@ pub(super) fn onepassword(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         } else {
             vec!["item".into(), "get".into(), term.clone(), "--format".into(), "json".into()]
         };
-        for (flag, value) in [("--vault", text(&["vault"])?.filter(|_| !is_reference)), ("--account", text(&["account_id"])?)] {
+        for (flag, value) in [
+            ("--vault", text(&["vault"])?.filter(|_| !is_reference)),
+            ("--account", text(&["account_id"])?),
+        ] {
             if let Some(value) = value {
                 args.splice(0..0, [flag.to_owned(), value]);
             }
         }
-        let said = cached_stdout(request, "op", &args, &variables, "install 1Password's command line program, and sign in by `op signin`")?;
+        let said = cached_stdout(
+            request,
+            "op",
+            &args,
+            &variables,
+            "install 1Password's command line program, and sign in by `op signin`",
+        )?;
         let said = said.map_err(|failure| failed(failure, None))?.to_string();
         if is_reference {
             out.push(Value::str(said.trim_end_matches('\n')));
             continue;
         }
         let item = Value::parse_json(&said).map_err(|_| refuse("`op` printed no JSON"))?;
-        let is = |value: Option<&Value>, wanted: &str| value.is_some_and(|value| value.to_string().to_lowercase() == wanted);
-        let found = item.get("fields").and_then(Value::as_list).unwrap_or_default().iter().find(|one| {
-            let at_home = section
-                .as_ref()
-                .is_none_or(|name| one.get("section").is_some_and(|it| is(it.get("label"), name) || is(it.get("id"), name)));
-            at_home && (is(one.get("label"), &field) || is(one.get("id"), &field))
-        });
+        let is = |value: Option<&Value>, wanted: &str| {
+            value.is_some_and(|value| value.to_string().to_lowercase() == wanted)
+        };
+        let found =
+            item.get("fields").and_then(Value::as_list).unwrap_or_default().iter().find(|one| {
+                let at_home = section.as_ref().is_none_or(|name| {
+                    one.get("section")
+                        .is_some_and(|it| is(it.get("label"), name) || is(it.get("id"), name))
+                });
+                at_home && (is(one.get("label"), &field) || is(one.get("id"), &field))
+            });
         out.push(found.and_then(|one| one.get("value")).cloned().unwrap_or_else(|| Value::str("")));
     }
     Ok(out)
@@ -139,7 +197,8 @@ pub(super) fn onepassword(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 pub(super) fn bitwarden(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let settings = Settings::new(request);
     let text = |name: &str| settings.text(&[name], &[], &[]);
-    let session: Vec<(&str, String)> = text("bw_session")?.into_iter().map(|key| ("BW_SESSION", key)).collect();
+    let session: Vec<(&str, String)> =
+        text("bw_session")?.into_iter().map(|key| ("BW_SESSION", key)).collect();
     let (field, search) = (text("field")?, text("search")?.unwrap_or_else(|| "name".into()));
     let mut out = Vec::new();
     for term in request.texts() {
@@ -148,16 +207,30 @@ pub(super) fn bitwarden(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         } else {
             vec!["list".to_owned(), "items".into(), "--search".into(), term.clone()]
         };
-        for (flag, name) in [("--collectionid", "collection_id"), ("--organizationid", "organization_id")] {
+        for (flag, name) in
+            [("--collectionid", "collection_id"), ("--organizationid", "organization_id")]
+        {
             args.extend(text(name)?.into_iter().flat_map(|id| [flag.to_owned(), id]));
         }
         args.push("--nointeraction".into());
-        let said = cached_stdout(request, "bw", &args, &session, "install Bitwarden's command line program")?;
-        let said = said.map_err(|failure| failed(failure.hint("unlock it: export BW_SESSION=$(bw unlock --raw)"), None))?.to_string();
+        let said = cached_stdout(
+            request,
+            "bw",
+            &args,
+            &session,
+            "install Bitwarden's command line program",
+        )?;
+        let said = said
+            .map_err(|failure| {
+                failed(failure.hint("unlock it: export BW_SESSION=$(bw unlock --raw)"), None)
+            })?
+            .to_string();
         let said = Value::parse_json(&said).map_err(|_| refuse("`bw` printed no JSON"))?;
         let items = said.as_list().map_or_else(|| vec![said.clone()], <[Value]>::to_vec);
         let mut found = Vec::new();
-        for item in items.iter().filter(|item| search == "id" || item.get(&search).is_some_and(|value| value.to_string() == term)) {
+        for item in items.iter().filter(|item| {
+            search == "id" || item.get(&search).is_some_and(|value| value.to_string() == term)
+        }) {
             let Some(field) = &field else {
                 found.push(item.clone());
                 continue;
@@ -172,10 +245,18 @@ pub(super) fn bitwarden(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                 .and_then(|one| one.get("value"))
                 .or_else(|| item.get("login").and_then(|login| login.get(field)))
                 .or_else(|| item.get(field));
-            found.push(value.cloned().ok_or_else(|| refuse(format!("field {field} does not exist in {term}")))?);
+            found.push(
+                value
+                    .cloned()
+                    .ok_or_else(|| refuse(format!("field {field} does not exist in {term}")))?,
+            );
         }
-        if let Some(count) = text("result_count")?.filter(|count| *count != found.len().to_string()) {
-            return Err(refuse(format!("Number of results doesn't match result_count! ({} != {count})", found.len())));
+        if let Some(count) = text("result_count")?.filter(|count| *count != found.len().to_string())
+        {
+            return Err(refuse(format!(
+                "Number of results doesn't match result_count! ({} != {count})",
+                found.len()
+            )));
         }
         out.push(Value::list(found));
     }

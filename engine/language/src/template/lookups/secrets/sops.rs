@@ -32,7 +32,9 @@ pub(super) fn files(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let format = |name: &str| {
         settings
             .text(&[name], &[], &[])?
-            .map(|name| Format::named(&name).ok_or_else(|| refuse(format!("SOPS knows no format {name}"))))
+            .map(|name| {
+                Format::named(&name).ok_or_else(|| refuse(format!("SOPS knows no format {name}")))
+            })
             .transpose()
     };
     let (input, output) = (format("input_type")?, format("output_type")?);
@@ -47,14 +49,21 @@ pub(super) fn files(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             return Err(refuse(format!("could not locate file in lookup: {term}")));
         };
         // A task may rewrite the file.
-        let version = path.metadata().ok().map(|metadata| (metadata.modified().ok(), metadata.len()));
-        let question = format!("sops {} {version:?} {input:?} {output:?} {extract:?}", path.display());
+        let version =
+            path.metadata().ok().map(|metadata| (metadata.modified().ok(), metadata.len()));
+        let question =
+            format!("sops {} {version:?} {input:?} {output:?} {extract:?}", path.display());
         let answer = once(request, &question, || {
-            decrypted(&path, input, output, extract.as_deref(), &around).map(|text| (Value::from(text), None))
+            decrypted(&path, input, output, extract.as_deref(), &around)
+                .map(|text| (Value::from(text), None))
         })?;
         let text = answer.map_err(|failure| failed(failure, None))?.to_string();
         let text = if settings.flag("rstrip", true)? { text.trim_end().to_owned() } else { text };
-        let text = if settings.flag("base64", false)? { data_encoding::BASE64.encode(&byte_text::restored(&text)) } else { text };
+        let text = if settings.flag("base64", false)? {
+            data_encoding::BASE64.encode(&byte_text::restored(&text))
+        } else {
+            text
+        };
         out.push(Value::from(text));
     }
     Ok(out)

@@ -27,15 +27,18 @@ fn subject<'e, 's>(link: &'e Expr<'s>) -> Option<&'e Expr<'s>> {
     }
 }
 
-/// Returns true if the variable `name` must not be wrapped in this operation: it is special to MiniJinja, such as `loop`, or a global
-/// function being called.
+/// Returns true if the variable `name` must not be wrapped in this operation: it is special to
+/// MiniJinja, such as `loop`, or a global function being called.
 fn is_plain(link: &Expr<'_>, name: &Expr<'_>) -> bool {
     let Expr::Var(v) = name else { return false };
-    MINIJINJA_NAMES.contains(&v.id) || matches!(link, Expr::Call(c) if matches!(c.expr, Expr::Var(_))) && FUNCTIONS.contains(&v.id)
+    MINIJINJA_NAMES.contains(&v.id)
+        || matches!(link, Expr::Call(c) if matches!(c.expr, Expr::Var(_)))
+            && FUNCTIONS.contains(&v.id)
 }
 
 impl Rewriter<'_> {
-    /// Applies `chain` to the parts of an expression whose values are only passed on: items of containers, and arguments.
+    /// Applies `chain` to the parts of an expression whose values are only passed on: items of
+    /// containers, and arguments.
     pub(super) fn chain_parts(&mut self, e: &Expr<'_>) {
         let args = match e {
             Expr::List(l) => return l.items.iter().for_each(|item| self.chain(item)),
@@ -64,7 +67,9 @@ impl Rewriter<'_> {
             }
             _ => {}
         }
-        if subject(e).is_none_or(|subject| is_plain(e, subject)) || !self.chained.insert((start(e), end(e))) {
+        if subject(e).is_none_or(|subject| is_plain(e, subject))
+            || !self.chained.insert((start(e), end(e)))
+        {
             return;
         }
         self.wrap(UNCHAIN, start(e), end(e));
@@ -74,7 +79,8 @@ impl Rewriter<'_> {
                 // The subscript may also be undefined.
                 self.chain(&item.subscript_expr);
             }
-            let may_be_undefined = before(inner).is_some() || matches!(inner, Expr::Var(_) | Expr::Filter(_));
+            let may_be_undefined =
+                before(inner).is_some() || matches!(inner, Expr::Var(_) | Expr::Filter(_));
             if may_be_undefined && !is_plain(link, inner) {
                 self.wrap(CHAIN, start(inner), end(inner));
             }

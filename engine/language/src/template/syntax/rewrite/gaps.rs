@@ -7,7 +7,10 @@
 //! unknown from then on. A macro still runs if some of its arguments or captured variables are
 //! unknown.
 
-use super::{BEGIN_GAPS, Block, ENCLOSED, END_GAPS, Edit, FORGET, HAS_GAPS, KEEP_GAPS, OPEN, Rewriter, TOLD, UNKNOWN, end, start};
+use super::{
+    BEGIN_GAPS, Block, ENCLOSED, END_GAPS, Edit, FORGET, HAS_GAPS, KEEP_GAPS, OPEN, Rewriter, TOLD,
+    UNKNOWN, end, start,
+};
 use crate::template::syntax::walk::{Visit, in_expr, in_stmt};
 use minijinja::machinery::Token;
 use minijinja::machinery::ast::{CallArg, Expr, ForLoop, IfCond, Stmt};
@@ -15,8 +18,21 @@ use protocol::value::GAP;
 use std::collections::BTreeSet;
 
 /// Methods that mutate their receiver.
-pub(super) const CHANGE: [&str; 13] =
-    ["add", "append", "clear", "discard", "extend", "insert", "pop", "popitem", "remove", "reverse", "setdefault", "sort", "update"];
+pub(super) const CHANGE: [&str; 13] = [
+    "add",
+    "append",
+    "clear",
+    "discard",
+    "extend",
+    "insert",
+    "pop",
+    "popitem",
+    "remove",
+    "reverse",
+    "setdefault",
+    "sort",
+    "update",
+];
 
 /// The variables that a template assigns or its macros capture, and the macros that it defines or
 /// imports.
@@ -42,13 +58,17 @@ impl Visit for LocalNames {
         match stmt {
             Stmt::Set(s) => self.values.extend(root(&s.target)),
             Stmt::SetBlock(s) => self.values.extend(root(&s.target)),
-            Stmt::WithBlock(w) => self.values.extend(w.assignments.iter().flat_map(|(target, _)| root(target))),
+            Stmt::WithBlock(w) => {
+                self.values.extend(w.assignments.iter().flat_map(|(target, _)| root(target)))
+            }
             Stmt::Macro(m) => {
                 self.functions.insert(m.name.to_owned());
                 self.values.extend(m.args.iter().flat_map(root));
             }
             Stmt::Import(i) => self.functions.extend(root(&i.name)),
-            Stmt::FromImport(i) => self.functions.extend(i.names.iter().flat_map(|(name, alias)| root(alias.as_ref().unwrap_or(name)))),
+            Stmt::FromImport(i) => self.functions.extend(
+                i.names.iter().flat_map(|(name, alias)| root(alias.as_ref().unwrap_or(name))),
+            ),
             Stmt::CallBlock(c) => {
                 self.functions.insert("caller".to_owned());
                 self.values.extend(c.macro_decl.args.iter().flat_map(root));
@@ -66,7 +86,9 @@ impl Visit for LocalNames {
             _ if self.macros == 0 => {}
             Expr::Var(v) => _ = self.values.insert(v.id.to_owned()),
             // The callee is a function, not a captured value.
-            Expr::Call(c) if matches!(c.expr, Expr::Var(_)) => arguments(&c.args).for_each(|argument| self.expr(argument)),
+            Expr::Call(c) if matches!(c.expr, Expr::Var(_)) => {
+                arguments(&c.args).for_each(|argument| self.expr(argument))
+            }
             _ => in_expr(self, expr),
         }
     }
@@ -121,12 +143,20 @@ impl Visit for SideEffects<'_> {
         match stmt {
             Stmt::Set(s) => self.set(&s.target),
             Stmt::SetBlock(s) => self.set(&s.target),
-            Stmt::Macro(_) | Stmt::Import(_) | Stmt::FromImport(_) | Stmt::Extends(_) | Stmt::Break(_) | Stmt::Continue(_) => {
+            Stmt::Macro(_)
+            | Stmt::Import(_)
+            | Stmt::FromImport(_)
+            | Stmt::Extends(_)
+            | Stmt::Break(_)
+            | Stmt::Continue(_) => {
                 self.is_lost = true;
             }
             _ => {}
         }
-        let is_inner = matches!(stmt, Stmt::ForLoop(_) | Stmt::WithBlock(_) | Stmt::CallBlock(_) | Stmt::Block(_));
+        let is_inner = matches!(
+            stmt,
+            Stmt::ForLoop(_) | Stmt::WithBlock(_) | Stmt::CallBlock(_) | Stmt::Block(_)
+        );
         self.inner += usize::from(is_inner);
         in_stmt(self, stmt);
         self.inner -= usize::from(is_inner);
@@ -143,7 +173,8 @@ impl Visit for SideEffects<'_> {
 }
 
 impl<'s> Rewriter<'s> {
-    /// Starts rewriting for partial rendering: wraps each `{{ … }}` so that it prints a placeholder if its value is unknown.
+    /// Starts rewriting for partial rendering: wraps each `{{ … }}` so that it prints a placeholder
+    /// if its value is unknown.
     pub(super) fn sketch(&mut self, template: &Stmt<'_>) {
         let edges = self.tokens.iter().filter_map(|(token, start, end)| match token {
             Token::VariableStart => Some((*end, true)),
@@ -169,7 +200,9 @@ impl<'s> Rewriter<'s> {
             Stmt::IfCond(c) => self.sketch_if(c, source),
             Stmt::ForLoop(f) => self.sketch_loop(f, source),
             Stmt::Set(s) => self.keep_gaps(&s.target, &s.expr),
-            Stmt::WithBlock(w) => w.assignments.iter().for_each(|(target, value)| self.keep_gaps(target, value)),
+            Stmt::WithBlock(w) => {
+                w.assignments.iter().for_each(|(target, value)| self.keep_gaps(target, value))
+            }
             Stmt::Macro(m) => {
                 self.enclose(m.span().start_offset as usize, m.span().end_offset as usize, source);
                 m.defaults.iter().for_each(|default| self.keep_argument(default));
@@ -183,7 +216,8 @@ impl<'s> Rewriter<'s> {
         }
     }
 
-    /// Wraps a use of a local variable or macro in `HAS_GAPS`, since it may hold a placeholder. Does nothing outside partial rendering.
+    /// Wraps a use of a local variable or macro in `HAS_GAPS`, since it may hold a placeholder.
+    /// Does nothing outside partial rendering.
     pub(super) fn sketch_expr(&mut self, e: &Expr<'_>) {
         let Some(locals) = &self.locals else { return };
         let is_in = |names: &BTreeSet<String>, e: &Expr<'_>| matches!(e, Expr::Var(v) if names.contains(v.id));
@@ -191,7 +225,10 @@ impl<'s> Rewriter<'s> {
             Expr::Var(_) => is_in(&locals.values, e),
             Expr::GetAttr(g) => is_in(&locals.values, &g.expr),
             Expr::GetItem(g) => is_in(&locals.values, &g.expr),
-            Expr::Call(c) => is_in(&locals.functions, &c.expr) || matches!(&c.expr, Expr::GetAttr(g) if is_in(&locals.functions, &g.expr)),
+            Expr::Call(c) => {
+                is_in(&locals.functions, &c.expr)
+                    || matches!(&c.expr, Expr::GetAttr(g) if is_in(&locals.functions, &g.expr))
+            }
             _ => false,
         };
         if may_have {
@@ -218,21 +255,37 @@ impl<'s> Rewriter<'s> {
         }
     }
 
-    /// Adds tags around the macro between these offsets, so that the variables it captures may be unknown.
+    /// Adds tags around the macro between these offsets, so that the variables it captures may be
+    /// unknown.
     fn enclose(&mut self, from: usize, to: usize, source: &'s str) {
-        let closing = self.tokens.iter().find(|(token, start, _)| matches!(token, Token::BlockEnd) && *start >= to);
-        let (Some((first, last)), Some((_, sign, after))) = (self.tag(from), closing) else { return };
+        let closing = self
+            .tokens
+            .iter()
+            .find(|(token, start, _)| matches!(token, Token::BlockEnd) && *start >= to);
+        let (Some((first, last)), Some((_, sign, after))) = (self.tag(from), closing) else {
+            return;
+        };
         let (sign, after) = (*sign, *after);
         let ((_, from, to), (_, start, end)) = (&self.tokens[first], &self.tokens[last]);
-        let (at, open, close) = (*from, &source[*from..*to], source[*start..*end].trim_start_matches(['-', '+']));
+        let (at, open, close) =
+            (*from, &source[*from..*to], source[*start..*end].trim_start_matches(['-', '+']));
         let opening = format!("{open} set _around = {BEGIN_GAPS}() {close}");
-        self.blocks.push(Block { at: after, open: *from..*to, close: sign..after, text: format!(" set _around = {ENCLOSED}() ") });
+        self.blocks.push(Block {
+            at: after,
+            open: *from..*to,
+            close: sign..after,
+            text: format!(" set _around = {ENCLOSED}() "),
+        });
         self.insert(at, 1, 0, opening);
     }
 
     /// Wraps the value of an assignment, so that it becomes a placeholder if it is unknown.
     fn keep_gaps(&mut self, target: &Expr<'_>, value: &Expr<'_>) {
-        let sign = self.tokens.iter().find(|(token, at, _)| matches!(token, Token::Assign) && *at >= end(target)).map(|(_, _, end)| *end);
+        let sign = self
+            .tokens
+            .iter()
+            .find(|(token, at, _)| matches!(token, Token::Assign) && *at >= end(target))
+            .map(|(_, _, end)| *end);
         if let Some(sign) = sign {
             self.begin_gaps(KEEP_GAPS, sign);
             self.insert(self.end_outside(value), 0, i64::MAX, ")");
@@ -247,7 +300,11 @@ impl<'s> Rewriter<'s> {
 
     /// Returns the end offset of an expression, including enclosing parentheses.
     fn end_outside(&self, e: &Expr<'_>) -> usize {
-        let after = self.tokens.iter().filter(|(_, at, _)| *at >= end(e)).take_while(|(token, ..)| matches!(token, Token::ParenClose));
+        let after = self
+            .tokens
+            .iter()
+            .filter(|(_, at, _)| *at >= end(e))
+            .take_while(|(token, ..)| matches!(token, Token::ParenClose));
         after.map(|(_, _, end)| *end).last().unwrap_or(end(e))
     }
 
@@ -267,8 +324,9 @@ impl<'s> Rewriter<'s> {
         None
     }
 
-    /// Builds the replacement for a skipped `if` or `for` body: a placeholder, with a line break if the tag is on a line of its own, and
-    /// tags that make what the body sets unknown. Returns the opening delimiter, that text, and the closing delimiter.
+    /// Builds the replacement for a skipped `if` or `for` body: a placeholder, with a line break if
+    /// the tag is on a line of its own, and tags that make what the body sets unknown. Returns the
+    /// opening delimiter, that text, and the closing delimiter.
     fn skipped_body<'t, 'e: 't>(
         &self,
         (first, last): (usize, usize),
@@ -277,10 +335,15 @@ impl<'s> Rewriter<'s> {
     ) -> (String, String, String) {
         let (open, close) = (&self.tokens[first], &self.tokens[last]);
         let (before, after) = (&source[..open.1], &source[close.2..]);
-        let (open, close) = (source[open.1..open.2].trim_end_matches(['-', '+']), source[close.1..close.2].trim_start_matches(['-', '+']));
+        let (open, close) = (
+            source[open.1..open.2].trim_end_matches(['-', '+']),
+            source[close.1..close.2].trim_start_matches(['-', '+']),
+        );
         let mut come = SideEffects { source, ..SideEffects::default() };
         body.into_iter().for_each(|stmt| come.stmt(stmt));
-        let is_alone = before.trim_end_matches([' ', '\t']).chars().next_back().is_none_or(|c| c == '\n') && after.starts_with('\n');
+        let is_alone =
+            before.trim_end_matches([' ', '\t']).chars().next_back().is_none_or(|c| c == '\n')
+                && after.starts_with('\n');
         let mut text = GAP.to_owned();
         if is_alone {
             text.push('\n');
@@ -294,22 +357,29 @@ impl<'s> Rewriter<'s> {
         (open.to_owned(), text, close.to_owned())
     }
 
-    /// Rewrites an `if` so that it prints a placeholder instead of a branch if its condition is unknown.
+    /// Rewrites an `if` so that it prints a placeholder instead of a branch if its condition is
+    /// unknown.
     fn sketch_if(&mut self, c: &IfCond<'_>, source: &'s str) {
         let Some(tag) = self.tag(start(&c.expr)) else { return };
-        let (open, text, close) = self.skipped_body(tag, c.true_body.iter().chain(&c.false_body), source);
+        let (open, text, close) =
+            self.skipped_body(tag, c.true_body.iter().chain(&c.false_body), source);
         self.begin_gaps(OPEN, self.tokens[tag.0 + 1].2);
         let at = self.tokens[tag.1].1;
         self.insert(at, 1, i64::MIN, format!(") {close}{text}{open} elif {TOLD}() "));
     }
 
-    /// Rewrites a `for` so that it prints a placeholder instead of looping if its iterable is unknown.
+    /// Rewrites a `for` so that it prints a placeholder instead of looping if its iterable is
+    /// unknown.
     fn sketch_loop(&mut self, f: &ForLoop<'_>, source: &'s str) {
         let Some(tag) = self.tag(start(&f.iter)) else { return };
-        let is_in = |(token, at, _): &(Token<'_>, usize, usize)| matches!(token, Token::Ident("in")) && *at <= start(&f.iter);
-        let (Some(word), Some((_, to, from)), Some((first, last))) =
-            (self.tokens.get(tag.0 + 1), self.tokens[tag.0..tag.1].iter().rfind(|token| is_in(token)), self.end_of_loop(tag.0))
-        else {
+        let is_in = |(token, at, _): &(Token<'_>, usize, usize)| {
+            matches!(token, Token::Ident("in")) && *at <= start(&f.iter)
+        };
+        let (Some(word), Some((_, to, from)), Some((first, last))) = (
+            self.tokens.get(tag.0 + 1),
+            self.tokens[tag.0..tag.1].iter().rfind(|token| is_in(token)),
+            self.end_of_loop(tag.0),
+        ) else {
             return;
         };
         let (word, to, from) = (word.1, *to, *from);
@@ -318,9 +388,21 @@ impl<'s> Rewriter<'s> {
         self.edits.push(Edit { start: word, end: from, rank: 2, order: 0, text: "if".into() });
         self.begin_gaps(OPEN, from);
         let at = self.end_outside(&f.iter);
-        let header = self.filtered_loop_variable(f).map_or_else(|| format!("for {target} in"), |name| Self::filtered_loop_start(&name));
-        self.insert(at, 0, i64::MAX, format!(") {close}{text}{open} else {close}{open} {header} {TOLD}()"));
+        let header = self
+            .filtered_loop_variable(f)
+            .map_or_else(|| format!("for {target} in"), |name| Self::filtered_loop_start(&name));
+        self.insert(
+            at,
+            0,
+            i64::MAX,
+            format!(") {close}{text}{open} else {close}{open} {header} {TOLD}()"),
+        );
         let ((_, from, to), (_, start, end)) = (&self.tokens[first], &self.tokens[last]);
-        self.blocks.push(Block { at: *end, open: *from..*to, close: *start..*end, text: " endif ".into() });
+        self.blocks.push(Block {
+            at: *end,
+            open: *from..*to,
+            close: *start..*end,
+            text: " endif ".into(),
+        });
     }
 }

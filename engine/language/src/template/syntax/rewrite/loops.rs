@@ -1,5 +1,6 @@
-//! Jinja evaluates the condition of `{% for x in xs if condition %}` item by item, and MiniJinja for all items before the first iteration.
-//! If the body can change what the condition reads, the opening tag is rewritten to:
+//! Jinja evaluates the condition of `{% for x in xs if condition %}` item by item, and MiniJinja
+//! for all items before the first iteration. If the body can change what the condition reads, the
+//! opening tag is rewritten to:
 //!
 //! ```text
 //! {% set _loop7 = _filtered_loop(xs) %}
@@ -7,7 +8,8 @@
 //! {% for _ in _loop7 %}{% if not _loop7.advance(_loop7_test) %}{% break %}{% endif %}{% set x = _loop7.item() %}
 //! ```
 //!
-//! In the body, `loop.last` becomes `_loop7.last()`. MiniJinja runs the `else` block after a `break` in the first iteration.
+//! In the body, `loop.last` becomes `_loop7.last()`. MiniJinja runs the `else` block after a
+//! `break` in the first iteration.
 
 use super::gaps::{CHANGE, arguments};
 use super::{FILTERED_LOOP, Rewriter, end, start};
@@ -40,7 +42,8 @@ impl Visit for Variables {
 /// The in-place mutations in a template.
 #[derive(Default)]
 pub(super) struct Mutations {
-    /// The variables whose values are changed: by a method, by an assignment to an attribute, or possibly by a macro that receives them.
+    /// The variables whose values are changed: by a method, by an assignment to an attribute, or
+    /// possibly by a macro that receives them.
     variables: Variables,
     macros: BTreeSet<String>,
     has_change: bool,
@@ -53,7 +56,8 @@ impl Mutations {
         mutations
     }
 
-    /// Returns true if the template defines or imports a macro, or a module of macros, with this name.
+    /// Returns true if the template defines or imports a macro, or a module of macros, with this
+    /// name.
     pub(super) fn is_macro(&self, callee: &Expr<'_>) -> bool {
         match callee {
             Expr::Var(variable) => variable.id == "caller" || self.macros.contains(variable.id),
@@ -67,12 +71,17 @@ impl Mutations {
         self.variables.expr(subject);
     }
 
-    /// Returns true if a loop's condition reads something that is changed, or calls a macro that may do so.
+    /// Returns true if a loop's condition reads something that is changed, or calls a macro that
+    /// may do so.
     fn affect(&self, condition: &Expr<'_>, target: &Expr<'_>) -> bool {
         let (mut read, mut own) = (Variables::default(), Variables::default());
         read.expr(condition);
         own.expr(target);
-        self.has_change && read.0.difference(&own.0).any(|name| self.variables.0.contains(name) || self.macros.contains(name))
+        self.has_change
+            && read
+                .0
+                .difference(&own.0)
+                .any(|name| self.variables.0.contains(name) || self.macros.contains(name))
     }
 }
 
@@ -82,7 +91,10 @@ impl Visit for Mutations {
         match stmt {
             Stmt::Macro(definition) => _ = self.macros.insert(definition.name.to_owned()),
             Stmt::Import(import) => imported.expr(&import.name),
-            Stmt::FromImport(import) => import.names.iter().for_each(|(name, alias)| imported.expr(alias.as_ref().unwrap_or(name))),
+            Stmt::FromImport(import) => import
+                .names
+                .iter()
+                .for_each(|(name, alias)| imported.expr(alias.as_ref().unwrap_or(name))),
             Stmt::Do(statement) => {
                 if let Expr::GetAttr(method) = &statement.call.expr {
                     self.change(&method.expr);
@@ -98,7 +110,9 @@ impl Visit for Mutations {
         if let Expr::Call(call) = expr {
             match &call.expr {
                 Expr::GetAttr(method) if CHANGE.contains(&method.name) => self.change(&method.expr),
-                callee if self.is_macro(callee) => arguments(&call.args).for_each(|argument| self.variables.expr(argument)),
+                callee if self.is_macro(callee) => {
+                    arguments(&call.args).for_each(|argument| self.variables.expr(argument))
+                }
                 _ => {}
             }
         }
@@ -113,10 +127,12 @@ impl Visit for Mutations {
 }
 
 impl Rewriter<'_> {
-    /// Returns the variable that replaces `loop` if this loop's condition must be evaluated item by item.
+    /// Returns the variable that replaces `loop` if this loop's condition must be evaluated item by
+    /// item.
     pub(super) fn filtered_loop_variable(&self, f: &ForLoop<'_>) -> Option<String> {
         let condition = f.filter_expr.as_ref()?;
-        (!f.recursive && self.mutations.affect(condition, &f.target)).then(|| format!("_loop{}", start(condition)))
+        (!f.recursive && self.mutations.affect(condition, &f.target))
+            .then(|| format!("_loop{}", start(condition)))
     }
 
     /// Returns what replaces `for x in` in such a loop.
@@ -128,18 +144,26 @@ impl Rewriter<'_> {
     pub(super) fn filtered_loop(&mut self, f: &ForLoop<'_>, variable: &str) {
         let Some((first, last)) = self.tag(start(&f.iter)) else { return };
         let span = |wanted: &str, from: usize| {
-            let found =
-                self.tokens[first..last].iter().find(|(token, at, _)| *at >= from && matches!(token, Token::Ident(w) if *w == wanted));
+            let found = self.tokens[first..last].iter().find(|(token, at, _)| {
+                *at >= from && matches!(token, Token::Ident(w) if *w == wanted)
+            });
             found.map(|(_, start, end)| *start..*end)
         };
-        let (Some(for_word), Some(in_word), Some(if_word)) = (span("for", 0), span("in", 0), span("if", end(&f.iter))) else { return };
+        let (Some(for_word), Some(in_word), Some(if_word)) =
+            (span("for", 0), span("in", 0), span("if", end(&f.iter)))
+        else {
+            return;
+        };
         let target = self.source[for_word.end..in_word.start].replace('\n', " ");
         let next = self.tag_boundary(first, last);
         // Partial rendering has already replaced these keywords.
         if self.locals.is_none() {
             self.replace(for_word.start..in_word.end, Self::filtered_loop_start(variable));
         }
-        self.replace(if_word, format!("){next}macro {variable}_test(_item){next}set {target} = _item{next}if "));
+        self.replace(
+            if_word,
+            format!("){next}macro {variable}_test(_item){next}set {target} = _item{next}if "),
+        );
         let statements = [
             &format!("set _ = {variable}.accept(_item)"),
             "endif",
@@ -155,7 +179,9 @@ impl Rewriter<'_> {
 
     /// Rewrites `loop.NAME` in the body of such a loop.
     pub(super) fn filtered_loop_attribute(&mut self, e: &Expr<'_>) {
-        let (Some(variable), Expr::GetAttr(attribute)) = (self.loop_variable.clone(), e) else { return };
+        let (Some(variable), Expr::GetAttr(attribute)) = (self.loop_variable.clone(), e) else {
+            return;
+        };
         if matches!(&attribute.expr, Expr::Var(name) if name.id == "loop") {
             self.replace(start(&attribute.expr)..end(&attribute.expr), variable);
             if !matches!(attribute.name, "cycle" | "changed") {

@@ -34,7 +34,9 @@ impl Entities {
     pub(super) fn read(&mut self, text: &str) -> Result<usize, String> {
         let unclosed = || "the document type is not closed".to_string();
         let (head, mut at) = declaration(text, &['[', '>']).ok_or_else(unclosed)?;
-        self.more |= ["SYSTEM", "PUBLIC"].iter().any(|word| head.split_whitespace().any(|part| part == *word));
+        self.more |= ["SYSTEM", "PUBLIC"]
+            .iter()
+            .any(|word| head.split_whitespace().any(|part| part == *word));
         if !text[..at].ends_with('[') {
             return Ok(at);
         }
@@ -63,10 +65,13 @@ impl Entities {
         }
     }
 
-    /// Records an entity, given the text after `<!ENTITY`. Parameter entities and repeated declarations are ignored.
+    /// Records an entity, given the text after `<!ENTITY`. Parameter entities and repeated
+    /// declarations are ignored.
     fn declare(&mut self, declared: &str) {
         let declared = declared.trim();
-        let Some((name, value)) = declared.split_once(char::is_whitespace).filter(|(name, _)| *name != "%") else {
+        let Some((name, value)) =
+            declared.split_once(char::is_whitespace).filter(|(name, _)| *name != "%")
+        else {
             return;
         };
         let value = value.trim();
@@ -75,9 +80,12 @@ impl Entities {
             // Character references are expanded at declaration, and entity references at use.
             let mut parts = value.split("&#");
             let first = parts.next().unwrap_or_default().to_string();
-            parts.fold(first, |text, part| match part.split_once(';').and_then(|(digits, rest)| Some((number(digits)?, rest))) {
-                Some((sign, rest)) => format!("{text}{sign}{rest}"),
-                None => format!("{text}&#{part}"),
+            parts.fold(first, |text, part| {
+                match part.split_once(';').and_then(|(digits, rest)| Some((number(digits)?, rest)))
+                {
+                    Some((sign, rest)) => format!("{text}{sign}{rest}"),
+                    None => format!("{text}&#{part}"),
+                }
             })
         });
         // The first declaration wins.
@@ -91,8 +99,14 @@ impl Entities {
     }
 
     /// Expands the character and entity references in `raw`, which is nested in `depth` entities.
-    fn resolve_at_depth(&self, raw: &str, attribute: bool, depth: usize) -> Result<Resolved, String> {
-        let (mut text, mut written, mut own) = (String::with_capacity(raw.len()), String::new(), false);
+    fn resolve_at_depth(
+        &self,
+        raw: &str,
+        attribute: bool,
+        depth: usize,
+    ) -> Result<Resolved, String> {
+        let (mut text, mut written, mut own) =
+            (String::with_capacity(raw.len()), String::new(), false);
         let mut rest = raw;
         while let Some(at) = rest.find('&') {
             let (name, after) = rest[at + 1..].split_once(';').ok_or("EntityRef: expecting ';'")?;
@@ -124,8 +138,8 @@ impl Entities {
         Ok(Resolved { text, written: own.then_some(written) })
     }
 
-    /// Returns the expanded text of an entity; empty if it is external or may be declared externally. Fails if it is undefined or exceeds
-    /// the size or depth limit.
+    /// Returns the expanded text of an entity; empty if it is external or may be declared
+    /// externally. Fails if it is undefined or exceeds the size or depth limit.
     fn expand_entity(&self, name: &str, attribute: bool, depth: usize) -> Result<String, String> {
         let value = match self.known.get(name) {
             Some(Some(value)) => value.clone(),
@@ -151,7 +165,8 @@ impl Entities {
     }
 }
 
-/// Decodes the digits of a numeric character reference (`233` or `xe9`). Returns `None` if they are invalid or mean NUL.
+/// Decodes the digits of a numeric character reference (`233` or `xe9`). Returns `None` if they are
+/// invalid or mean NUL.
 fn number(digits: &str) -> Option<char> {
     let number = match digits.strip_prefix('x') {
         Some(hex) => u32::from_str_radix(hex, 16).ok(),
@@ -160,7 +175,8 @@ fn number(digits: &str) -> Option<char> {
     number.and_then(char::from_u32).filter(|sign| *sign != '\0')
 }
 
-/// Returns the text before the first unquoted character of `ends`, and the byte offset after that character.
+/// Returns the text before the first unquoted character of `ends`, and the byte offset after that
+/// character.
 fn declaration<'a>(text: &'a str, ends: &[char]) -> Option<(&'a str, usize)> {
     let mut quote = None;
     for (at, sign) in text.char_indices() {

@@ -17,7 +17,12 @@ pub(super) struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    pub(super) fn of(text: &'a str, tree: Tree, reading: Reading, entities: Entities) -> Reader<'a> {
+    pub(super) fn of(
+        text: &'a str,
+        tree: Tree,
+        reading: Reading,
+        entities: Entities,
+    ) -> Reader<'a> {
         Reader { text, at: 0, tree, open: vec![0], reading, entities, gap: String::new() }
     }
 
@@ -25,7 +30,8 @@ impl<'a> Reader<'a> {
         &self.text[self.at..]
     }
 
-    /// Consumes the input up to and including `end`, and returns the text before it. `what` names the construct in the error.
+    /// Consumes the input up to and including `end`, and returns the text before it. `what` names
+    /// the construct in the error.
     fn read_until(&mut self, end: &str, what: &str) -> Result<&'a str, String> {
         let length = self.rest().find(end).ok_or_else(|| format!("{what} is not closed"))?;
         let found = &self.rest()[..length];
@@ -55,7 +61,8 @@ impl<'a> Reader<'a> {
             let declaration = self.read_until("?>", "the declaration")?;
             // Output is always UTF-8, so keep the declaration only if it specifies UTF-8 or no
             // encoding.
-            let encoding = declaration.split_once("encoding").map(|(_, name)| name.to_ascii_lowercase());
+            let encoding =
+                declaration.split_once("encoding").map(|(_, name)| name.to_ascii_lowercase());
             if encoding.is_none_or(|name| name.contains("utf-8")) {
                 self.tree.declaration = Some(format!("{declaration}?>"));
             }
@@ -101,7 +108,10 @@ impl<'a> Reader<'a> {
                 self.tree.tail = std::mem::take(&mut self.gap);
                 Ok(())
             }
-            _ => Err(format!("the element {} is not closed", self.tree.name(self.top()).map(Name::written).unwrap_or_default())),
+            _ => Err(format!(
+                "the element {} is not closed",
+                self.tree.name(self.top()).map(Name::written).unwrap_or_default()
+            )),
         }
     }
 
@@ -113,7 +123,8 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// Parses the character data up to the next `<` into a text node. With `no_blanks`, drops whitespace between elements.
+    /// Parses the character data up to the next `<` into a text node. With `no_blanks`, drops
+    /// whitespace between elements.
     fn characters(&mut self) -> Result<(), String> {
         let length = self.rest().find('<').unwrap_or(self.rest().len());
         let raw = &self.rest()[..length];
@@ -140,7 +151,8 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// Appends text to the open element, merging it with a text node just before. `written` is its source spelling, if it uses entities.
+    /// Appends text to the open element, merging it with a text node just before. `written` is its
+    /// source spelling, if it uses entities.
     fn append_text(&mut self, text: String, written: Option<String>) {
         let last = self.tree.nodes[self.top()].children.last().copied();
         let Some((id, before)) = last.and_then(|id| match &mut self.tree.nodes[id].kind {
@@ -152,13 +164,18 @@ impl<'a> Reader<'a> {
             return;
         };
         let there = self.tree.written.remove(&(id, String::new())).map(|(_, written)| written);
-        let joined = (there.is_some() || written.is_some())
-            .then(|| there.unwrap_or_else(|| escaped(before, false)) + &written.unwrap_or_else(|| escaped(&text, false)));
+        let joined = (there.is_some() || written.is_some()).then(|| {
+            there.unwrap_or_else(|| escaped(before, false))
+                + &written.unwrap_or_else(|| escaped(&text, false))
+        });
         before.push_str(&text);
-        self.tree.written.extend(joined.map(|written| ((id, String::new()), (before.clone(), written))));
+        self.tree
+            .written
+            .extend(joined.map(|written| ((id, String::new()), (before.clone(), written))));
     }
 
-    /// Parses a start tag with its attributes and namespaces, and opens the element unless the tag is self-closing.
+    /// Parses a start tag with its attributes and namespaces, and opens the element unless the tag
+    /// is self-closing.
     fn element(&mut self) -> Result<(), String> {
         if self.open.len() == 1 && self.tree.root() != 0 {
             return Err("Extra content at the end of the document".to_string());
@@ -191,37 +208,55 @@ impl<'a> Reader<'a> {
                 return Err(format!("Specification mandates value for attribute {attribute}"));
             };
             self.at += 1 + after.len() - after.trim_start().len();
-            let quote = self.rest().chars().next().filter(|c| "\"'".contains(*c)).ok_or("AttValue: \" or ' expected")?;
+            let quote = self
+                .rest()
+                .chars()
+                .next()
+                .filter(|c| "\"'".contains(*c))
+                .ok_or("AttValue: \" or ' expected")?;
             self.at += 1;
             let raw = self.read_until(&quote.to_string(), "an attribute's value")?;
             if raw.contains('<') {
                 return Err("Unescaped '<' not allowed in attributes values".to_string());
             }
-            let Resolved { text: value, written } = self.entities.resolve(&raw.replace(['\n', '\t'], " "), true)?;
-            self.tree.written.extend(written.map(|written| ((id, attribute.to_string()), (value.clone(), written))));
+            let Resolved { text: value, written } =
+                self.entities.resolve(&raw.replace(['\n', '\t'], " "), true)?;
+            self.tree.written.extend(
+                written.map(|written| ((id, attribute.to_string()), (value.clone(), written))),
+            );
             match attribute.strip_prefix("xmlns") {
                 Some("") => spaces.push((String::new(), value)),
-                Some(prefix) if prefix.starts_with(':') => spaces.push((prefix[1..].to_string(), value)),
+                Some(prefix) if prefix.starts_with(':') => {
+                    spaces.push((prefix[1..].to_string(), value))
+                }
                 _ if attributes.iter().any(|(known, _)| known.written() == attribute) => {
                     return Err(format!("Attribute {attribute} redefined"));
                 }
                 _ => {
                     let (prefix, local) = attribute.split_once(':').unwrap_or(("", attribute));
-                    attributes.push((Name { prefix: prefix.into(), local: local.into(), space: None }, value));
+                    attributes.push((
+                        Name { prefix: prefix.into(), local: local.into(), space: None },
+                        value,
+                    ));
                 }
             }
         };
         let (prefix, local) = name.split_once(':').unwrap_or(("", name));
         let mut name = Name { prefix: prefix.into(), local: local.into(), space: None };
-        self.tree.nodes[id].kind = Kind::Element { name: name.clone(), spaces: spaces.clone(), attributes: Vec::new() };
+        self.tree.nodes[id].kind =
+            Kind::Element { name: name.clone(), spaces: spaces.clone(), attributes: Vec::new() };
         name.space = self.tree.space(id, prefix);
         for (name, _) in attributes.iter_mut().filter(|(name, _)| !name.prefix.is_empty()) {
             name.space = self.tree.space(id, &name.prefix);
         }
-        let unknown =
-            std::iter::once(&name).chain(attributes.iter().map(|(name, _)| name)).find(|n| !n.prefix.is_empty() && n.space.is_none());
+        let unknown = std::iter::once(&name)
+            .chain(attributes.iter().map(|(name, _)| name))
+            .find(|n| !n.prefix.is_empty() && n.space.is_none());
         if let Some(unknown) = unknown {
-            return Err(format!("Namespace prefix {} on {} is not defined", unknown.prefix, unknown.local));
+            return Err(format!(
+                "Namespace prefix {} on {} is not defined",
+                unknown.prefix, unknown.local
+            ));
         }
         self.tree.nodes[id].kind = Kind::Element { name, spaces, attributes };
         if !closed {
@@ -233,7 +268,8 @@ impl<'a> Reader<'a> {
     /// Consumes and returns an element or attribute name.
     fn name(&mut self) -> Result<&'a str, String> {
         let rest = self.rest();
-        let end = rest.find(|c: char| c.is_whitespace() || "=/><\"'".contains(c)).unwrap_or(rest.len());
+        let end =
+            rest.find(|c: char| c.is_whitespace() || "=/><\"'".contains(c)).unwrap_or(rest.len());
         let name = &rest[..end];
         if !is_name(name) {
             return Err(format!("invalid name {name:?}"));

@@ -11,10 +11,18 @@ impl Packages<'_> {
     /// Adds the architecture to names that refer to a foreign-architecture package which is
     /// installed, or which an earlier task of the plan installs. For example, apt resolves `wine32`
     /// to `wine32:i386`, because there is no native package.
-    pub(super) fn name_architectures(&mut self, specs: &mut [Spec], options: &AptOptions) -> Result<(), ModuleError> {
+    pub(super) fn name_architectures(
+        &mut self,
+        specs: &mut [Spec],
+        options: &AptOptions,
+    ) -> Result<(), ModuleError> {
         let installed = self.dpkg()?;
-        let mut open: Vec<&mut Spec> =
-            specs.iter_mut().filter(|spec| spec.installed(&installed).is_none() && self.planned(&spec.name).is_none()).collect();
+        let mut open: Vec<&mut Spec> = specs
+            .iter_mut()
+            .filter(|spec| {
+                spec.installed(&installed).is_none() && self.planned(&spec.name).is_none()
+            })
+            .collect();
         if open.is_empty() {
             return Ok(());
         }
@@ -38,14 +46,25 @@ impl Packages<'_> {
     pub fn of_unclear_architecture<'r>(&mut self, resources: &'r [Resource]) -> Vec<&'r Resource> {
         let Ok(installed) = self.dpkg() else { return Vec::new() };
         let find = |name: &str| resources.iter().find(|resource| resource.name == name);
-        let foreign = installed.versions.keys().filter(|name| name.contains(':') && installed.name_of(name) == *name);
+        let foreign = installed
+            .versions
+            .keys()
+            .filter(|name| name.contains(':') && installed.name_of(name) == *name);
         let unmade = foreign.filter(|name| find(name).is_none_or(|resource| !resource.made));
-        let twins: Vec<(&String, &Resource)> =
-            unmade.filter_map(|name| Some((name, find(without_architecture(name)).filter(|resource| resource.made)?))).collect();
+        let twins: Vec<(&String, &Resource)> = unmade
+            .filter_map(|name| {
+                Some((name, find(without_architecture(name)).filter(|resource| resource.made)?))
+            })
+            .collect();
         let is_there = |resource: &Resource| installed.versions.contains_key(&resource.name);
         // Such an entry is detected by a package that the task requested with its architecture, or
         // that is installed only for the foreign architecture.
-        let is_misnamed = twins.iter().any(|(name, resource)| find(name).is_some() || !is_there(resource));
-        twins.into_iter().map(|(_, resource)| resource).filter(|resource| is_misnamed && is_there(resource)).collect()
+        let is_misnamed =
+            twins.iter().any(|(name, resource)| find(name).is_some() || !is_there(resource));
+        twins
+            .into_iter()
+            .map(|(_, resource)| resource)
+            .filter(|resource| is_misnamed && is_there(resource))
+            .collect()
     }
 }

@@ -11,35 +11,62 @@ use std::path::{Path, PathBuf};
 
 impl Packages<'_> {
     /// Installs a package file from a path on the host or from a URL.
-    pub fn converge_deb_from(&mut self, place: &str, options: &AptOptions) -> Result<Option<Output>, ModuleError> {
+    pub fn converge_deb_from(
+        &mut self,
+        place: &str,
+        options: &AptOptions,
+    ) -> Result<Option<Output>, ModuleError> {
         if !place.contains("://") {
             return self.converge_deb(Path::new(place), options);
         }
         if !self.host.is_live() {
-            return Err(ModuleError::Unknown(format!("what the package file {} holds", without_password(place))));
+            return Err(ModuleError::Unknown(format!(
+                "what the package file {} holds",
+                without_password(place)
+            )));
         }
         let content = self.host.download(place)?;
         let folder = PrivateFolder::new()?;
-        let name = place.split(['?', '#']).next().and_then(|p| p.rsplit('/').next()).filter(|n| n.ends_with(".deb"));
+        let name = place
+            .split(['?', '#'])
+            .next()
+            .and_then(|p| p.rsplit('/').next())
+            .filter(|n| n.ends_with(".deb"));
         let file = folder.path().join(name.unwrap_or("package.deb"));
-        std::fs::write(&file, content).map_err(|e| ModuleError::failed(format!("cannot write {}: {e}", file.display())))?;
+        std::fs::write(&file, content)
+            .map_err(|e| ModuleError::failed(format!("cannot write {}: {e}", file.display())))?;
         self.converge_deb(&file, options)
     }
 
-    /// Installs a `.deb` file on the host. Returns `None` if that version is installed. Fails if a newer one is, unless downgrades are
-    /// allowed.
-    pub fn converge_deb(&mut self, file: &Path, options: &AptOptions) -> Result<Option<Output>, ModuleError> {
+    /// Installs a `.deb` file on the host. Returns `None` if that version is installed. Fails if a
+    /// newer one is, unless downgrades are allowed.
+    pub fn converge_deb(
+        &mut self,
+        file: &Path,
+        options: &AptOptions,
+    ) -> Result<Option<Output>, ModuleError> {
         if self.host.files().stat_followed(file)?.is_none() {
-            return Err(Failure::new(format!("Unable to install package: there is no file {}", file.display()))
-                .hint("`deb` is a path on the host; fetch it first with `copy` or `get_url`")
-                .into());
+            return Err(Failure::new(format!(
+                "Unable to install package: there is no file {}",
+                file.display()
+            ))
+            .hint("`deb` is a path on the host; fetch it first with `copy` or `get_url`")
+            .into());
         }
         if !self.host.is_live() && self.host.overlay().nodes.contains_key(file) {
-            return Err(ModuleError::Unknown(format!("what the package file {} holds", file.display())));
+            return Err(ModuleError::Unknown(format!(
+                "what the package file {} holds",
+                file.display()
+            )));
         }
         self.mend_dpkg(&options.dpkg_options, options.lock_timeout)?;
         let path = file.to_string_lossy().into_owned();
-        let fields = self.host.query(&Command::new(["dpkg-deb", "--show", "--showformat=${Package}:${Architecture} ${Version}", &path]))?;
+        let fields = self.host.query(&Command::new([
+            "dpkg-deb",
+            "--show",
+            "--showformat=${Package}:${Architecture} ${Version}",
+            &path,
+        ]))?;
         let text = fields.require(&format!("cannot read the package file {path}"))?.text();
         let (name, version) = text.trim().split_once(' ').unwrap_or((text.trim(), ""));
         let name = self.dpkg()?.name_of(name);
@@ -51,13 +78,25 @@ impl Packages<'_> {
         if installed.as_deref() == Some(version) {
             return Ok(None);
         }
-        if let Some(newer) = installed.filter(|has| !downgrade && crate::packages::others::compare(has, version).is_gt()) {
-            let hint = format!("{name} {newer} is installed and the file has {version}; to downgrade, set `allow_downgrade: true`");
-            return Err(self.host.unless_prevented(Failure::new("A later version is already installed").hint(hint)));
+        if let Some(newer) = installed
+            .filter(|has| !downgrade && crate::packages::others::compare(has, version).is_gt())
+        {
+            let hint = format!(
+                "{name} {newer} is installed and the file has {version}; to downgrade, set `allow_downgrade: true`"
+            );
+            return Err(self.host.unless_prevented(
+                Failure::new("A later version is already installed").hint(hint),
+            ));
         }
         let absolute = std::path::absolute(file).unwrap_or_else(|_| PathBuf::from(file));
         let words = ["install".to_string(), "--".into(), absolute.to_string_lossy().into_owned()];
-        let output = self.transaction(&words, options, &[Spec::parse(name)], &[format!("{name}={version}")], false)?;
+        let output = self.transaction(
+            &words,
+            options,
+            &[Spec::parse(name)],
+            &[format!("{name}={version}")],
+            false,
+        )?;
         if self.host.is_live() && self.dpkg()?.versions.get(name).is_none_or(|has| has != version) {
             return Err(did_not_converge(&[name.to_string()], Wanted::Present));
         }

@@ -12,8 +12,9 @@ use crate::{Command, Output};
 use protocol::outcome::{Failure, ModuleError};
 
 impl Packages<'_> {
-    /// Records the steps of the apt-get command `words` as changes, and runs it unless this is a plan. `asked` are the names as the task
-    /// gives them. Returns the output (in a plan the simulation's), or `None` if the plan cannot simulate it yet.
+    /// Records the steps of the apt-get command `words` as changes, and runs it unless this is a
+    /// plan. `asked` are the names as the task gives them. Returns the output (in a plan the
+    /// simulation's), or `None` if the plan cannot simulate it yet.
     pub(super) fn transaction(
         &mut self,
         words: &[String],
@@ -29,14 +30,19 @@ impl Packages<'_> {
             command.argv.splice(0..0, ["sh".into(), "-c".into(), under_policy(), code.to_string()]);
         }
         if self.may_hook()
-            && let Some(output) = self.apply_without_simulation(verb, (&command, &simulation), todo, asked)?
+            && let Some(output) =
+                self.apply_without_simulation(verb, (&command, &simulation), todo, asked)?
         {
             return Ok(Some(output));
         }
         let said = self.simulate_install(&simulation, todo)?;
         // A pending list update or an earlier command may make the package available.
-        if !said.success() && !self.host.is_live() && (lists_to_come || self.simulation_may_differ()) {
-            let unknown = |spec: &Spec| Step { name: spec.name.clone(), unknown: true, ..Step::default() };
+        if !said.success()
+            && !self.host.is_live()
+            && (lists_to_come || self.simulation_may_differ())
+        {
+            let unknown =
+                |spec: &Spec| Step { name: spec.name.clone(), unknown: true, ..Step::default() };
             self.record(&todo.iter().map(unknown).collect::<Vec<_>>());
             return Ok(None);
         }
@@ -70,11 +76,14 @@ impl Packages<'_> {
             Ok(true)
         })?;
         match ran {
-            Some((Passage::Passed, output)) if !output.success() => self.tolerate_unrelated_failure(verb, output, &steps, todo).map(Some),
+            Some((Passage::Passed, output)) if !output.success() => {
+                self.tolerate_unrelated_failure(verb, output, &steps, todo).map(Some)
+            }
             // A simulation shows whether apt rejects the packages, or failed because of its lock or
             // a download.
             Some((_, output)) if !output.success() => {
-                require_success(&self.foresee_apt(simulation)?, todo).and(Err(apt_failed(verb, &output)))
+                require_success(&self.foresee_apt(simulation)?, todo)
+                    .and(Err(apt_failed(verb, &output)))
             }
             ran => Ok(ran.map(|(_, output)| output)),
         }
@@ -82,24 +91,42 @@ impl Packages<'_> {
 
     /// Returns the output of `simulation`, which ends with the packages `todo`. If possible, it is
     /// derived from a simulation that also covers later tasks.
-    fn simulate_install(&mut self, simulation: &Command, todo: &[Spec]) -> Result<Output, ModuleError> {
+    fn simulate_install(
+        &mut self,
+        simulation: &Command,
+        todo: &[Spec],
+    ) -> Result<Output, ModuleError> {
         self.simulated_ahead(simulation, todo)?.map_or_else(|| self.foresee_apt(simulation), Ok)
     }
 
     /// Returns this task's steps from apt's output `said`. Fails if one of them is missing from a
     /// saved plan.
-    fn reviewed_steps(&mut self, verb: &str, said: &str, todo: &[Spec]) -> Result<Vec<Step>, ModuleError> {
+    fn reviewed_steps(
+        &mut self,
+        verb: &str,
+        said: &str,
+        todo: &[Spec],
+    ) -> Result<Vec<Step>, ModuleError> {
         let mut steps = parse_simulation(said);
         // A simulation has no step for a package that is unpacked and only needs configuring.
         for (name, version) in self.dpkg()?.unfinished.iter().filter(|_| verb != "remove") {
-            if todo.iter().any(|spec| spec.name == *name) && !steps.iter().any(|step| step.name == *name) {
-                steps.push(Step { name: name.clone(), after: Some(version.clone()), ..Step::default() });
+            if todo.iter().any(|spec| spec.name == *name)
+                && !steps.iter().any(|step| step.name == *name)
+            {
+                steps.push(Step {
+                    name: name.clone(),
+                    after: Some(version.clone()),
+                    ..Step::default()
+                });
             }
         }
         // apt is unaware of packages that an earlier task of the plan installs from a file, or from
         // a repository that has not been added yet.
         for spec in todo.iter().filter(|_| verb == "remove") {
-            if let Some(Some(version)) = self.planned(&spec.name).filter(|_| !steps.iter().any(|step| step.name == spec.name)) {
+            if let Some(Some(version)) = self
+                .planned(&spec.name)
+                .filter(|_| !steps.iter().any(|step| step.name == spec.name))
+            {
                 steps.push(Step {
                     name: spec.name.clone(),
                     before: Some(version).filter(|version| !version.is_empty()),
@@ -118,7 +145,8 @@ impl Packages<'_> {
         self.host.overlay().maker_of(HostObject::Other).is_some() || self.awaits_new_lists()
     }
 
-    /// Runs `command`, whose `steps` are recorded already, and returns its output; `None` in a plan.
+    /// Runs `command`, whose `steps` are recorded already, and returns its output; `None` in a
+    /// plan.
     pub(in crate::packages) fn run_recorded(
         &mut self,
         command: &Command,
@@ -127,17 +155,26 @@ impl Packages<'_> {
         todo: &[Spec],
     ) -> Result<Option<Output>, ModuleError> {
         match self.host.perform(command)? {
-            Some(output) if !output.success() => self.tolerate_unrelated_failure(verb, output, steps, todo).map(Some),
+            Some(output) if !output.success() => {
+                self.tolerate_unrelated_failure(verb, output, steps, todo).map(Some)
+            }
             output => Ok(output),
         }
     }
 
-    /// Turns a failed apt-get run into a success with warnings if the task's own packages are as wanted and only others are broken.
-    /// Otherwise returns the failure.
-    fn tolerate_unrelated_failure(&mut self, verb: &str, output: Output, steps: &[Step], todo: &[Spec]) -> Result<Output, ModuleError> {
+    /// Turns a failed apt-get run into a success with warnings if the task's own packages are as
+    /// wanted and only others are broken. Otherwise returns the failure.
+    fn tolerate_unrelated_failure(
+        &mut self,
+        verb: &str,
+        output: Output,
+        steps: &[Step],
+        todo: &[Spec],
+    ) -> Result<Output, ModuleError> {
         let installed = self.dpkg()?;
         let names: Vec<&str> = todo.iter().map(|spec| spec.name_among(steps)).collect();
-        let own: Vec<&Step> = steps.iter().filter(|step| names.contains(&step.name.as_str())).collect();
+        let own: Vec<&Step> =
+            steps.iter().filter(|step| names.contains(&step.name.as_str())).collect();
         let is_done = |step: &&Step| installed.versions.get(&step.name) == step.after.as_ref();
         let others = failure::broken_packages(&output);
         if others.is_empty() || own.len() < todo.len() || !own.iter().all(is_done) {
@@ -150,7 +187,10 @@ impl Packages<'_> {
 
 /// Returns true if apt-get failed because it has no installable package of this name.
 pub(in crate::packages) fn is_missing(name: &str, output: &Output) -> bool {
-    let ends = [format!("Unable to locate package {name}"), format!("'{name}' has no installation candidate")];
+    let ends = [
+        format!("Unable to locate package {name}"),
+        format!("'{name}' has no installation candidate"),
+    ];
     output.errors().lines().any(|line| ends.iter().any(|end| line.ends_with(end)))
 }
 
@@ -158,7 +198,8 @@ pub(in crate::packages) fn is_missing(name: &str, output: &Output) -> bool {
 /// dependencies.
 pub(in crate::packages) fn is_refused(name: &str, output: &Output) -> bool {
     let unmet = format!(" {name} : ");
-    is_missing(name, output) || output.text().lines().chain(output.errors().lines()).any(|line| line.starts_with(&unmet))
+    is_missing(name, output)
+        || output.text().lines().chain(output.errors().lines()).any(|line| line.starts_with(&unmet))
 }
 
 /// Returns the output of `apt-get --simulate`. If it failed, the error names the unknown package or
@@ -169,7 +210,8 @@ fn require_success(output: &Output, todo: &[Spec]) -> Result<String, ModuleError
     }
     let said = output.errors();
     let missing = todo.iter().find(|spec| is_missing(&spec.name, output));
-    let unfit = todo.iter().find(|spec| said.contains(&format!("for '{}' was not found", spec.name)));
+    let unfit =
+        todo.iter().find(|spec| said.contains(&format!("for '{}' was not found", spec.name)));
     // Ansible detects these two errors before it runs any program, so roles recognise them by the
     // missing `rc`.
     Err(match (missing, unfit) {
@@ -177,7 +219,11 @@ fn require_success(output: &Output, todo: &[Spec]) -> Result<String, ModuleError
         (None, Some(spec)) => no_candidate(spec).into(),
         (None, None) => {
             let failure = Failure::new(format!("apt-get refuses: {}", said.trim()));
-            failure.with("rc", output.code).with("stderr", said.as_str()).with("stdout", output.text()).into()
+            failure
+                .with("rc", output.code)
+                .with("stderr", said.as_str())
+                .with("stdout", output.text())
+                .into()
         }
     })
 }
@@ -188,10 +234,13 @@ mod tests {
 
     #[test]
     fn apt_names_the_packages_that_it_refuses() {
-        let stdout = "The following packages have unmet dependencies:\n chrony : Conflicts: time-daemon\n".into();
+        let stdout =
+            "The following packages have unmet dependencies:\n chrony : Conflicts: time-daemon\n"
+                .into();
         let stderr = "E: Unable to locate package shop-doc\nE: Package 'mta' has no installation candidate\n".into();
         let output = Output { code: 100, stdout, stderr, cut: false };
-        let refused = ["shop-doc", "mta", "chrony", "shop", "doc", "time-daemon"].map(|name| is_refused(name, &output));
+        let refused = ["shop-doc", "mta", "chrony", "shop", "doc", "time-daemon"]
+            .map(|name| is_refused(name, &output));
         assert_eq!(refused, [true, true, true, false, false, false]);
     }
 }

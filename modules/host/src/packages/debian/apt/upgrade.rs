@@ -9,7 +9,11 @@ use protocol::outcome::ModuleError;
 
 impl Packages<'_> {
     /// Upgrades all installed packages.
-    pub fn upgrade_apt(&mut self, how: Upgrade, options: &AptOptions) -> Result<Option<Output>, ModuleError> {
+    pub fn upgrade_apt(
+        &mut self,
+        how: Upgrade,
+        options: &AptOptions,
+    ) -> Result<Option<Output>, ModuleError> {
         let verb = if how == Upgrade::Full { "dist-upgrade" } else { "upgrade" };
         let mut words = vec![verb.to_string()];
         words.extend((how == Upgrade::Safe).then(|| "--with-new-pkgs".to_string()));
@@ -25,8 +29,15 @@ impl Packages<'_> {
     }
 
     /// Installs the build dependencies of source packages.
-    pub fn build_dependencies(&mut self, names: &[String], options: &AptOptions) -> Result<Option<Output>, ModuleError> {
-        let words: Vec<String> = ["build-dep".to_string(), "--".into()].into_iter().chain(names.iter().cloned()).collect();
+    pub fn build_dependencies(
+        &mut self,
+        names: &[String],
+        options: &AptOptions,
+    ) -> Result<Option<Output>, ModuleError> {
+        let words: Vec<String> = ["build-dep".to_string(), "--".into()]
+            .into_iter()
+            .chain(names.iter().cloned())
+            .collect();
         self.whole(&words, options)
     }
 
@@ -53,11 +64,16 @@ impl Packages<'_> {
         self.perform(&command, &doing).map(|_| ())
     }
 
-    /// Simulates an apt-get command such as `upgrade`, records its steps as changes, and runs it if there are any. Returns the simulation's
-    /// output if it is not run.
-    fn whole(&mut self, words: &[String], options: &AptOptions) -> Result<Option<Output>, ModuleError> {
+    /// Simulates an apt-get command such as `upgrade`, records its steps as changes, and runs it if
+    /// there are any. Returns the simulation's output if it is not run.
+    fn whole(
+        &mut self,
+        words: &[String],
+        options: &AptOptions,
+    ) -> Result<Option<Output>, ModuleError> {
         self.mend_dpkg(&options.dpkg_options, options.lock_timeout)?;
-        let simulation = self.simulation(options, &words.iter().map(String::as_str).collect::<Vec<_>>())?;
+        let simulation =
+            self.simulation(options, &words.iter().map(String::as_str).collect::<Vec<_>>())?;
         let said = self.foresee_apt(&simulation)?;
         if !said.success() {
             return Err(apt_failed(&words[0], &said));

@@ -30,7 +30,8 @@ fn parse_offers(said: &str) -> HashMap<String, Offer> {
         let name = lines.next()?.trim().to_owned();
         let is_real = lines.nth(1).is_some_and(|version| !version.trim().is_empty());
         let providing = lines.skip_while(|line| !line.starts_with("Reverse Provides:")).skip(1);
-        let mut providers: BTreeSet<&str> = providing.filter_map(|line| line.split([' ', ':']).next()).collect();
+        let mut providers: BTreeSet<&str> =
+            providing.filter_map(|line| line.split([' ', ':']).next()).collect();
         let offer = match providers.pop_first() {
             _ if is_real => Offer::Only(name.clone()),
             Some(only) if providers.is_empty() => Offer::Only(only.to_owned()),
@@ -61,39 +62,64 @@ impl Joint {
 
     /// Returns true if a removed package is also displaced by a task that has not run. Without that
     /// task, an upgrade might have been enough.
-    fn is_removed_for_other_task(&self, at: usize, share: &Share, is_done: impl Fn(&str) -> bool) -> bool {
+    fn is_removed_for_other_task(
+        &self,
+        at: usize,
+        share: &Share,
+        is_done: impl Fn(&str) -> bool,
+    ) -> bool {
         let gone = &self.touched[at];
-        let mut others = self.touched.iter().enumerate().filter(|(other, touched)| !share.contains(other) && !is_done(&touched.name));
+        let mut others = self
+            .touched
+            .iter()
+            .enumerate()
+            .filter(|(other, touched)| !share.contains(other) && !is_done(&touched.name));
         gone.after.is_none()
-            && others.any(|(_, other)| self.displaces(other, gone, &|name| name != gone.name && self.place(name).is_some()))
+            && others.any(|(_, other)| {
+                self.displaces(other, gone, &|name| name != gone.name && self.place(name).is_some())
+            })
     }
 
     /// Returns true if a task that requests `own` has this `share` regardless of the other packages
     /// in the batch. `is_done` identifies the packages that earlier tasks have processed.
-    pub(in crate::packages::debian) fn is_certain(&self, own: &[&str], share: &Share, is_done: impl Fn(&str) -> bool) -> bool {
+    pub(in crate::packages::debian) fn is_certain(
+        &self,
+        own: &[&str],
+        share: &Share,
+        is_done: impl Fn(&str) -> bool,
+    ) -> bool {
         if share.iter().any(|at| self.is_removed_for_other_task(*at, share, &is_done)) {
             return false;
         }
         // The packages that the task names are always installed, and so are the upgrades that it
         // causes.
-        let is_given = |at: &usize| own.contains(&self.touched[*at].name.as_str()) || self.touched[*at].before.is_some();
+        let is_given = |at: &usize| {
+            own.contains(&self.touched[*at].name.as_str()) || self.touched[*at].before.is_some()
+        };
         let given: Share = share.iter().copied().filter(is_given).collect();
-        let (mut certain, mut left, mut choices) = (given.clone(), given.iter().copied().collect::<Vec<_>>(), Vec::new());
+        let (mut certain, mut left, mut choices) =
+            (given.clone(), given.iter().copied().collect::<Vec<_>>(), Vec::new());
         while let Some(at) = left.pop() {
-            for need in self.needs_of(&self.touched[at]).filter(|need| !self.is_met(need, &is_done)) {
+            for need in self.needs_of(&self.touched[at]).filter(|need| !self.is_met(need, &is_done))
+            {
                 let able: Vec<usize> = self.able(&need.any).intersection(share).copied().collect();
                 // apt starts with the named packages, and prefers upgrading an installed package to
                 // installing a new one.
-                let may_upgrade = need.any.len() > 1 && need.any.iter().any(|relation| self.installed.contains_key(&relation.name));
+                let may_upgrade = need.any.len() > 1
+                    && need.any.iter().any(|relation| self.installed.contains_key(&relation.name));
                 match self.first_offer(need) {
                     _ if able.iter().any(|at| own.contains(&self.touched[*at].name.as_str())) => {}
                     Some(Offer::Nothing) if able.is_empty() => {}
-                    Some(Offer::Only(name)) => match self.place(&name).filter(|first| able.contains(first)) {
-                        Some(first) if may_upgrade && !given.contains(&first) => return false,
-                        Some(first) if able.len() == 1 => left.extend(certain.insert(first).then_some(first)),
-                        Some(first) => choices.push(first),
-                        None => return false,
-                    },
+                    Some(Offer::Only(name)) => {
+                        match self.place(&name).filter(|first| able.contains(first)) {
+                            Some(first) if may_upgrade && !given.contains(&first) => return false,
+                            Some(first) if able.len() == 1 => {
+                                left.extend(certain.insert(first).then_some(first))
+                            }
+                            Some(first) => choices.push(first),
+                            None => return false,
+                        }
+                    }
                     _ => return false,
                 }
             }
@@ -106,13 +132,26 @@ impl Joint {
 
 impl Packages<'_> {
     /// Looks up the offers for the names in the transaction's unresolved dependencies.
-    pub(in crate::packages::debian) fn learn_offers(&mut self, joint: &mut Joint) -> Result<(), ModuleError> {
-        let is_open = |need: &&Need| !joint.is_met(need, &|_| false) && joint.first_offer(need).is_none();
+    pub(in crate::packages::debian) fn learn_offers(
+        &mut self,
+        joint: &mut Joint,
+    ) -> Result<(), ModuleError> {
+        let is_open =
+            |need: &&Need| !joint.is_met(need, &|_| false) && joint.first_offer(need).is_none();
         let open = joint.touched.iter().flat_map(|touched| joint.needs_of(touched)).filter(is_open);
-        let names: BTreeSet<String> = open.flat_map(|need| &need.any).map(|relation| relation.name.clone()).collect();
+        let names: BTreeSet<String> =
+            open.flat_map(|need| &need.any).map(|relation| relation.name.clone()).collect();
         if !names.is_empty() {
-            let argv = ["apt-cache".to_string()].into_iter().chain(self.lists_of_apt()?).chain(["showpkg".into(), "--".into()]);
-            joint.offers = parse_offers(&self.host.query(&Command { environment: plain(), ..Command::new(argv.chain(names)) })?.text());
+            let argv = ["apt-cache".to_string()]
+                .into_iter()
+                .chain(self.lists_of_apt()?)
+                .chain(["showpkg".into(), "--".into()]);
+            joint.offers = parse_offers(
+                &self
+                    .host
+                    .query(&Command { environment: plain(), ..Command::new(argv.chain(names)) })?
+                    .text(),
+            );
         }
         Ok(())
     }
@@ -153,12 +192,19 @@ mod tests {
     /// Returns true if the share of `own`, which has these control fields, is certain in a
     /// transaction that also installs `others`, `editor` and `qt`.
     fn is_certain(fields: &str, others: &[&str]) -> bool {
-        let said: String = ["own", "editor", "qt"].iter().chain(others).map(|name| format!("Inst {name} (1 s [all])\n")).collect();
+        let said: String = ["own", "editor", "qt"]
+            .iter()
+            .chain(others)
+            .map(|name| format!("Inst {name} (1 s [all])\n"))
+            .collect();
         let paragraphs = format!(
             "Package: own\nVersion: 1\n{fields}\n\nPackage: editor\nVersion: 1\nDepends: qt\n\n\
              Package: exim\nVersion: 1\nProvides: mta, default-mta\n\nPackage: tool\nVersion: 1\nDepends: gtk, qt\n"
         );
-        let joint = Joint { offers: parse_offers(&showpkg_output()), ..joint(&said, &paragraphs, &["editor", "own"], &[]) };
+        let joint = Joint {
+            offers: parse_offers(&showpkg_output()),
+            ..joint(&said, &paragraphs, &["editor", "own"], &[])
+        };
         let share = joint.share_of(&["own"], |_| false).expect("a share");
         joint.is_certain(&["own"], &share, |_| false)
     }
@@ -183,9 +229,15 @@ mod tests {
     fn a_removal_is_certain_only_if_no_other_task_needs_it() {
         let is_certain = |of_other: &str| {
             let said = "Remv plugin [1]\nInst own (1 s [all])\nInst other (1 s [all])\n";
-            let paragraphs = format!("Package: own\nVersion: 1\nBreaks: plugin (<< 2)\n\nPackage: other\nVersion: 1\n{of_other}");
+            let paragraphs = format!(
+                "Package: own\nVersion: 1\nBreaks: plugin (<< 2)\n\nPackage: other\nVersion: 1\n{of_other}"
+            );
             let joint = joint(said, &paragraphs, &["own", "other"], &["plugin 1"]);
-            joint.is_certain(&["own"], &joint.share_of(&["own"], |_| false).expect("a share"), |_| false)
+            joint.is_certain(
+                &["own"],
+                &joint.share_of(&["own"], |_| false).expect("a share"),
+                |_| false,
+            )
         };
         assert!(is_certain("") && !is_certain("Conflicts: plugin"));
     }

@@ -13,8 +13,15 @@ const PARAGRAPHS: &str = "Package: shop\nVersion: 2.0\nDepends: libx (>= 1), lib
 /// Builds a transaction on a host with the installed packages `there`, each given as
 /// `name version`.
 pub(in crate::packages) fn joint(said: &str, shown: &str, asked: &[&str], there: &[&str]) -> Joint {
-    let versions = there.iter().filter_map(|one| one.split_once(' ')).map(|(name, version)| (name.into(), version.into())).collect();
-    let mut joint = Joint { recommends: true, ..Joint::parse(said, asked, &Installed { versions, ..Installed::default() }) };
+    let versions = there
+        .iter()
+        .filter_map(|one| one.split_once(' '))
+        .map(|(name, version)| (name.into(), version.into()))
+        .collect();
+    let mut joint = Joint {
+        recommends: true,
+        ..Joint::parse(said, asked, &Installed { versions, ..Installed::default() })
+    };
     joint.learn(shown.split("\n\n"));
     joint.require_reasons();
     joint
@@ -28,7 +35,11 @@ pub(in crate::packages) fn of_new_packages() -> Joint {
 /// Returns the names in the share of a task that requests `own`, after earlier tasks have processed
 /// `done`.
 fn share(joint: &Joint, own: &str, done: &[&str]) -> Option<String> {
-    let steps = parse_simulation(&joint.printed(&joint.share_of(&[own], |name| done.contains(&name))?, &[], 0));
+    let steps = parse_simulation(&joint.printed(
+        &joint.share_of(&[own], |name| done.contains(&name))?,
+        &[],
+        0,
+    ));
     Some(steps.into_iter().map(|step| step.name).collect::<Vec<_>>().join(" "))
 }
 
@@ -36,7 +47,11 @@ fn share(joint: &Joint, own: &str, done: &[&str]) -> Option<String> {
 fn each_task_brings_what_its_own_packages_need() {
     let joint = of_new_packages();
     assert_eq!(share(&joint, "shop", &[]).as_deref(), Some("libx shop shop-doc"));
-    assert_eq!(share(&joint, "tool", &["libx"]).as_deref(), Some("tool"), "after the task that brought it");
+    assert_eq!(
+        share(&joint, "tool", &["libx"]).as_deref(),
+        Some("tool"),
+        "after the task that brought it"
+    );
     assert_eq!(share(&joint, "post", &[]).as_deref(), Some("post"));
     assert_eq!(share(&joint, "blog", &[]), None, "alone, apt would have taken another mail server");
     assert_eq!(share(&joint, "blog", &["libx", "post"]).as_deref(), Some("blog"));
@@ -47,7 +62,11 @@ fn each_task_brings_what_its_own_packages_need() {
 fn each_task_is_told_what_apt_says_of_it() {
     let joint = of_new_packages();
     assert_eq!(
-        joint.printed(&joint.share_of(&["shop"], |_| false).expect("told"), &["shop"], not_upgraded(SIMULATION)),
+        joint.printed(
+            &joint.share_of(&["shop"], |_| false).expect("told"),
+            &["shop"],
+            not_upgraded(SIMULATION)
+        ),
         "The following additional packages will be installed:\n  libx shop-doc\nThe following NEW packages will be installed:\n  \
          libx shop shop-doc\n0 upgraded, 3 newly installed, 0 to remove and 3 not upgraded.\n\
          Inst libx (1.0 Debian:12/stable [amd64])\nInst shop (2.0 Debian:12/stable [amd64])\nInst shop-doc (2.0 Debian:12/stable [all])\n\
@@ -66,7 +85,15 @@ const CHANGING_PARAGRAPHS: &str = "Package: old\nVersion: 1\nDepends: lib (>= 1)
 
 /// A transaction in which `new` needs an upgrade, and `watch` replaces an installed package.
 pub(in crate::packages) fn changing(apt: &str) -> Joint {
-    let there = ["lib 1", "lib-dev 1", "lib-doc 1", "plugin 1", "clock 1", "clock-face 1", &format!("apt {apt}")];
+    let there = [
+        "lib 1",
+        "lib-dev 1",
+        "lib-doc 1",
+        "plugin 1",
+        "clock 1",
+        "clock-face 1",
+        &format!("apt {apt}"),
+    ];
     joint(CHANGING_SIMULATION, CHANGING_PARAGRAPHS, &["old", "new", "watch", "extra"], &there)
 }
 
@@ -74,8 +101,15 @@ pub(in crate::packages) fn changing(apt: &str) -> Joint {
 fn upgrades_and_removals_belong_to_the_task_that_causes_them() {
     let joint = changing("2.6.1");
     assert_eq!(share(&joint, "old", &[]).as_deref(), Some("old"), "the installed version will do");
-    assert_eq!(share(&joint, "new", &[]).as_deref(), Some("lib lib-dev lib-doc plugin new"), "the host did without `extra` before");
-    assert_eq!(share(&joint, "new", &["lib", "lib-dev", "lib-doc", "plugin"]).as_deref(), Some("new"));
+    assert_eq!(
+        share(&joint, "new", &[]).as_deref(),
+        Some("lib lib-dev lib-doc plugin new"),
+        "the host did without `extra` before"
+    );
+    assert_eq!(
+        share(&joint, "new", &["lib", "lib-dev", "lib-doc", "plugin"]).as_deref(),
+        Some("new")
+    );
     let share = joint.share_of(&["watch"], |_| false).expect("told");
     assert_eq!(
         joint.printed(&share, &["watch"], 1),
@@ -96,23 +130,58 @@ fn a_package_stays_if_another_takes_the_place_of_what_it_needs() {
 
 #[test]
 fn nothing_is_shared_out_if_a_step_has_no_known_reason() {
-    assert_eq!(changing("2.4.5").len(), 0, "that apt does not upgrade `lib-doc` for its source's sake");
-    for line in ["Remv nano [7.2-1]", "Inst curl [7.88-1] (7.88-2 s [amd64])", "Inst other (1 s [all])", "Inst libx:i386 (1.0 s [i386])"] {
+    assert_eq!(
+        changing("2.4.5").len(),
+        0,
+        "that apt does not upgrade `lib-doc` for its source's sake"
+    );
+    for line in [
+        "Remv nano [7.2-1]",
+        "Inst curl [7.88-1] (7.88-2 s [amd64])",
+        "Inst other (1 s [all])",
+        "Inst libx:i386 (1.0 s [i386])",
+    ] {
         assert_eq!(
-            joint(&format!("{SIMULATION}{line}\n"), PARAGRAPHS, &["shop", "post", "blog", "tool"], &["libc6 2.36"]).len(),
+            joint(
+                &format!("{SIMULATION}{line}\n"),
+                PARAGRAPHS,
+                &["shop", "post", "blog", "tool"],
+                &["libc6 2.36"]
+            )
+            .len(),
             0,
             "{line}"
         );
     }
-    let downgrade =
-        joint("Inst lib [2] (1 s [all])\nInst old (1 s [all])\n", "Package: old\nVersion: 1\nDepends: lib (= 1)", &["old"], &["lib 2"]);
+    let downgrade = joint(
+        "Inst lib [2] (1 s [all])\nInst old (1 s [all])\n",
+        "Package: old\nVersion: 1\nDepends: lib (= 1)",
+        &["old"],
+        &["lib 2"],
+    );
     assert_eq!(downgrade.len(), 0);
 }
 
 #[test]
 fn a_transaction_fits_as_long_as_only_parts_of_it_have_happened() {
-    let joint = joint("Remv clock [1]\nInst watch (1 s [all])\n", CHANGING_PARAGRAPHS, &["watch"], &["clock 1", "lib 1"]);
-    let fits = |there: &[(&str, &str)]| joint.fits(&there.iter().map(|(name, version)| (name.to_string(), version.to_string())).collect());
-    assert!(fits(&[("clock", "1"), ("lib", "1")]) && fits(&[("watch", "1"), ("watch:all", "1"), ("lib", "1")]));
-    assert!(!fits(&[("clock", "1")]) && !fits(&[("clock", "1"), ("lib", "2")]) && !fits(&[("lib", "1"), ("other", "1")]));
+    let joint = joint(
+        "Remv clock [1]\nInst watch (1 s [all])\n",
+        CHANGING_PARAGRAPHS,
+        &["watch"],
+        &["clock 1", "lib 1"],
+    );
+    let fits = |there: &[(&str, &str)]| {
+        joint.fits(
+            &there.iter().map(|(name, version)| (name.to_string(), version.to_string())).collect(),
+        )
+    };
+    assert!(
+        fits(&[("clock", "1"), ("lib", "1")])
+            && fits(&[("watch", "1"), ("watch:all", "1"), ("lib", "1")])
+    );
+    assert!(
+        !fits(&[("clock", "1")])
+            && !fits(&[("clock", "1"), ("lib", "2")])
+            && !fits(&[("lib", "1"), ("other", "1")])
+    );
 }

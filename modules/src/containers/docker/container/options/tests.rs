@@ -9,7 +9,10 @@ fn words_of_options() {
     assert_eq!(comparable("/a:/b:z,ro"), comparable("/a:/b:ro,z"));
     assert_eq!(ulimit("nofile:1").unwrap(), json!({"Name": "nofile", "Soft": 1, "Hard": 1}));
     assert!(ulimit("nofile").is_err());
-    assert_eq!(plain_capabilities(&json!(["CAP_SYS_TIME", "net_admin"])), json!(["SYS_TIME", "NET_ADMIN"]));
+    assert_eq!(
+        plain_capabilities(&json!(["CAP_SYS_TIME", "net_admin"])),
+        json!(["SYS_TIME", "NET_ADMIN"])
+    );
 }
 
 #[test]
@@ -21,6 +24,9 @@ fn healthchecks() {
     );
     assert_eq!(of(json!({"test": ["CMD", "true"]})), Ok(json!({"Test": ["CMD", "true"]})));
     assert_eq!(of(json!({"interval": "1s"})), Ok(json!({"Test": ["NONE"]})));
-    assert_eq!(of(json!({"interval": "1s", "test_cli_compatible": true})), Ok(json!({"Interval": 1_000_000_000})));
+    assert_eq!(
+        of(json!({"interval": "1s", "test_cli_compatible": true})),
+        Ok(json!({"Interval": 1_000_000_000}))
+    );
     assert_eq!(of(json!({"test": ["true"]})), Err(()));
 }

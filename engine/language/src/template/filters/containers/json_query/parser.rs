@@ -13,8 +13,10 @@ enum Token {
     Mark(&'static str),
 }
 
-const PUNCTUATION: [&str; 25] =
-    ["[?", "[]", "==", "!=", "<=", ">=", "&&", "||", "[", "]", "{", "}", "(", ")", ".", ",", ":", "*", "|", "@", "&", "!", "<", ">", "-"];
+const PUNCTUATION: [&str; 25] = [
+    "[?", "[]", "==", "!=", "<=", ">=", "&&", "||", "[", "]", "{", "}", "(", ")", ".", ",", ":",
+    "*", "|", "@", "&", "!", "<", ">", "-",
+];
 
 fn tokens(text: &str) -> Result<Vec<Token>, Error> {
     let mut out = Vec::new();
@@ -39,16 +41,23 @@ fn tokens(text: &str) -> Result<Vec<Token>, Error> {
             }
             '`' => {
                 let (inner, tail) = quoted('`')?;
-                out.push(Token::Literal(serde_json::from_str(inner).map_or_else(|_| Value::str(inner.trim()), |j| Value::from_json(&j))));
+                out.push(Token::Literal(
+                    serde_json::from_str(inner)
+                        .map_or_else(|_| Value::str(inner.trim()), |j| Value::from_json(&j)),
+                ));
                 tail
             }
-            c if c.is_ascii_digit() || (c == '-' && rest[1..].starts_with(|d: char| d.is_ascii_digit())) => {
-                let end = rest[1..].find(|d: char| !d.is_ascii_digit()).map_or(rest.len(), |e| e + 1);
+            c if c.is_ascii_digit()
+                || (c == '-' && rest[1..].starts_with(|d: char| d.is_ascii_digit())) =>
+            {
+                let end =
+                    rest[1..].find(|d: char| !d.is_ascii_digit()).map_or(rest.len(), |e| e + 1);
                 out.push(Token::Number(rest[..end].parse().unwrap_or_default()));
                 &rest[end..]
             }
             c if c.is_alphabetic() || c == '_' => {
-                let end = rest.find(|d: char| !d.is_alphanumeric() && d != '_').unwrap_or(rest.len());
+                let end =
+                    rest.find(|d: char| !d.is_alphanumeric() && d != '_').unwrap_or(rest.len());
                 out.push(Token::Name(rest[..end].to_owned()));
                 &rest[end..]
             }
@@ -147,7 +156,8 @@ impl Parser {
         {
             return Ok(Query::Current);
         }
-        let token = self.tokens.get(self.at).cloned().ok_or_else(|| refuse("json_query ends too early"))?;
+        let token =
+            self.tokens.get(self.at).cloned().ok_or_else(|| refuse("json_query ends too early"))?;
         self.at += 1;
         match token {
             Token::Name(name) if self.take("(") => {
@@ -205,7 +215,8 @@ impl Parser {
         self.each(Query::Values(Box::new(of)))
     }
 
-    /// Parses what follows a projection, and returns the query that applies it to each item of `of`.
+    /// Parses what follows a projection, and returns the query that applies it to each item of
+    /// `of`.
     fn each(&mut self, of: Query) -> Result<Query, Error> {
         let rest = self.postfix(Query::Current, true)?;
         Ok(Query::Each(Box::new(of), Box::new(rest)))
@@ -252,6 +263,9 @@ impl Parser {
         let stop = self.number();
         let step = if self.take(":") { self.number() } else { None };
         self.expect("]")?;
-        self.each(Query::Then(Box::new(left), Box::new(Query::Slice(first, stop, step.filter(|s| *s != 0).unwrap_or(1)))))
+        self.each(Query::Then(
+            Box::new(left),
+            Box::new(Query::Slice(first, stop, step.filter(|s| *s != 0).unwrap_or(1))),
+        ))
     }
 }
