@@ -146,10 +146,10 @@ impl Observer for Profiler {
     fn observe(&self, event: &Event) {
         match event {
             Event::PlayStarted { .. } => {
-                drop(lock(&self.state).plays.get_or_insert_with(Instant::now))
+                lock(&self.state).plays.get_or_insert_with(Instant::now);
             }
             Event::TaskStarted { task, host } => {
-                drop(lock(&self.state).running.insert((task.id, host.clone()), Instant::now()))
+                lock(&self.state).running.insert((task.id, host.clone()), Instant::now());
             }
             Event::ItemDone { task, host, result } if result.status != Status::Skipped => {
                 *lock(&self.state).items.entry((task.id, host.clone())).or_default() += 1

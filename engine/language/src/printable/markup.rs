@@ -107,14 +107,14 @@ pub mod markdown {
                 '<' => out.push_str("&lt;"),
                 '>' => out.push_str("&gt;"),
                 '*' | '_' | '`' | '[' | ']' | '|' | '~' | '#' | '@' | '\\' => {
-                    drop(write!(out, "&#{};", u32::from(c)))
+                    _ = write!(out, "&#{};", u32::from(c));
                 }
                 // At the start of a line, these could begin a list, a heading underline or a code
                 // block.
                 '-' | '+' | '=' | '\t' | ' ' if at == 0 => drop(write!(out, "&#{};", u32::from(c))),
                 // `1.` also begins a list.
                 '.' | ')' if text[..at].bytes().all(|b| b.is_ascii_digit()) => {
-                    drop(write!(out, "&#{};", u32::from(c)))
+                    _ = write!(out, "&#{};", u32::from(c));
                 }
                 c => out.push(c),
             }

@@ -4,7 +4,7 @@
 //! A step's *turn* opens when every host has finished all earlier steps. The invariant is:
 //!
 //! > A step may be prepared before its turn, but nothing that it does can be observed until then,
-//! and what it has read is only used if > no earlier step has changed anything since.
+//! > and what it has read is only used if no earlier step has changed anything since.
 //!
 //! [`QueueSlot`](super::host_queue::QueueSlot) enforces this together with the order within each
 //! host: a step can only commit through its slot. Before its turn, a step's requests are read-only
