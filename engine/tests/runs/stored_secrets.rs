@@ -29,9 +29,9 @@ fn assert_hidden(project: &Project, more_options: &str) {
 #[test]
 fn values_next_to_a_secret_stay_visible() {
     for expression in [
-        "settings | combine({})",
+        "settings | combine({}) | to_json",
         "settings | to_json",
-        "settings | dict2items",
+        "settings | dict2items | string",
         "[settings, 'unrelated'] | to_nice_yaml",
     ] {
         let project = with_token(&format!(

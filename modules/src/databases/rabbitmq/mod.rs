@@ -23,10 +23,10 @@ macro_rules! arguments_with_broker {
         }
         impl $name {
             /// Returns the base request for the management API, if the task sets `login_host`.
-            fn interface(&self) -> Option<$crate::host::web::Request> {
+            fn interface(&self) -> Option<$crate::host::clients::http::Request> {
                 let url = format!("{}://{}:{}", self.login_protocol.word(), self.login_host.as_ref()?, self.login_port);
                 let login = (self.login_user.clone().unwrap_or_default(), self.login_password.clone().unwrap_or_default());
-                Some($crate::host::web::Request { login: Some(login), ..$crate::host::clients::http::Request::get(&url) })
+                Some($crate::host::clients::http::Request { login: Some(login), ..$crate::host::clients::http::Request::get(&url) })
             }
         }
     };

@@ -33,7 +33,7 @@ macro_rules! piped {
             }
             fn parse(
                 module: &str,
-                given: &$crate::value::Map,
+                given: &protocol::value::Map,
             ) -> Result<Args, $crate::shared_arguments::ArgumentError> {
                 let (made, own) =
                     $crate::certificates::openssl::pipe::parse(module, given, Self::declared())?;
