@@ -199,7 +199,12 @@ async fn walk_batch(run: &Arc<Run>, batch: Arc<Batch>, steps: Vec<Arc<Step>>) ->
     walk_steps(run, &batch, steps, batch.hosts()).await;
     batch.settle(run).await;
     lock(&run.finished_batches).extend(flush.map(|flush| (batch.clone(), flush)));
-    (count_failed(run, &batch.instance.batch), batch.play_ended.load(Ordering::Relaxed))
+    let mut failed = count_failed(run, &batch.instance.batch);
+    if failed > 0 && batch.has_fatal_failure.load(Ordering::Relaxed) {
+        // A fatal failure also counts for hosts that have already left with `meta: end_host`.
+        failed = batch.instance.batch.len();
+    }
+    (failed, batch.play_ended.load(Ordering::Relaxed))
 }
 
 fn count_failed(run: &Run, hosts: &[String]) -> usize {
@@ -329,6 +334,7 @@ fn compile(
         fatal: Mutex::default(),
         max_fail_percentage: most_failed(run, used, scope)?,
         instance,
+        has_fatal_failure: AtomicBool::new(false),
         play_ended: AtomicBool::new(false),
     });
     Ok((batch, unfolded.steps))

@@ -184,6 +184,32 @@ fn too_many_lines_of_output_fail_only_a_task_that_registers_them() {
 }
 
 #[test]
+fn a_fatal_failure_also_stops_hosts_that_had_ended_the_play() {
+    for keyword in ["any_errors_fatal", "run_once"] {
+        let first = play(&format!(
+            "
+  - {{meta: end_host, when: inventory_hostname == 'c'}}
+  - {{fail: {{}}, when: inventory_hostname == 'a', {keyword}: true}}"
+        ));
+        let project = project(&(first + &play("\n  - MARK(later)")), &[]);
+        project.run(3, APPLY);
+        assert_eq!(marks(&project), ["", "", ""], "{keyword}");
+    }
+}
+
+#[test]
+fn clear_host_errors_only_applies_to_its_batch() {
+    let site = "
+- {hosts: all, gather_facts: false, tasks: [{fail: {}, when: inventory_hostname != 'c'}]}
+- {hosts: 'b,c', gather_facts: false, tasks: [{meta: clear_host_errors}]}
+- {hosts: all, gather_facts: false, tasks: [{MARK(later)}]}
+";
+    let project = project(site, &[]);
+    project.run(3, APPLY);
+    assert_eq!(marks(&project), ["", "later", "later"]);
+}
+
+#[test]
 fn forced_handlers_run_once_at_the_end_of_the_section() {
     let notify = "{command: 'true', notify: [first, second]}";
     let (fail, flush) = ("{fail: {}, when: inventory_hostname == 'a'}", "{meta: flush_handlers}");

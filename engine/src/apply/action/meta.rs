@@ -30,7 +30,8 @@ pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Act
             "facts cleared".to_string()
         }
         "clear_host_errors" => {
-            progress.clear_errors();
+            let hosts = ctx.batch.instance.batch.iter().chain(&ctx.batch.failed_earlier);
+            hosts.for_each(|host| progress.clear_errors_of(host));
             "cleared host errors".to_string()
         }
         "end_role" => match &ctx.inherited.role {

@@ -43,6 +43,9 @@ pub(crate) struct Batch {
     /// `None` unless `force_handlers` is set.
     pub(crate) forced_handlers: Option<ForcedHandlers>,
     pub(crate) max_fail_percentage: Option<f64>,
+    /// True after a failure that applies to all hosts (`any_errors_fatal`, `run_once`) and that no
+    /// `rescue` handles.
+    pub(crate) has_fatal_failure: AtomicBool,
     /// True after `meta: end_play`, which also ends the later batches.
     pub(crate) play_ended: AtomicBool,
 }

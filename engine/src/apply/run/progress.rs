@@ -64,6 +64,18 @@ struct HostProgress {
     settled: Option<Instant>,
 }
 
+impl HostProgress {
+    fn clear_errors(&mut self) {
+        self.gone = self.gone.map(|why| if why == HostExit::Stale { why } else { HostExit::Ended });
+        // A host that is about to be rescued still runs the `rescue`. Other failures recorded in
+        // blocks are cleared.
+        self.blocks.retain(|_, block| block.failed && !block.rescue_failed && !block.always_failed);
+        if self.blocks.is_empty() {
+            self.failure.clear();
+        }
+    }
+}
+
 /// The state of all hosts. A host is added at its first step.
 #[derive(Debug, Default)]
 pub struct Progress {
@@ -346,18 +358,14 @@ impl Progress {
         });
     }
 
-    /// `meta: clear_host_errors`: failed hosts take part again from the next play on.
+    /// Clears the errors of all hosts, which take part again from the next play on.
     pub fn clear_errors(&self) {
-        for h in lock(&self.hosts).values_mut() {
-            h.gone = h.gone.map(|why| if why == HostExit::Stale { why } else { HostExit::Ended });
-            // A host that is about to be rescued still runs the `rescue`. Other failures recorded
-            // in blocks are cleared.
-            h.blocks
-                .retain(|_, block| block.failed && !block.rescue_failed && !block.always_failed);
-            if h.blocks.is_empty() {
-                h.failure.clear();
-            }
-        }
+        lock(&self.hosts).values_mut().for_each(HostProgress::clear_errors);
+    }
+
+    /// `meta: clear_host_errors`: a failed host takes part again from the next play on.
+    pub(crate) fn clear_errors_of(&self, host: &str) {
+        self.with(host, HostProgress::clear_errors);
     }
 
     /// `meta: end_role`: ends this use of a role on the host.

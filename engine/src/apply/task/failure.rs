@@ -7,6 +7,7 @@ use crate::apply::run::progress::HostExit;
 use crate::event::Status;
 use crate::graph::Step;
 use protocol::value::{Map, Value};
+use std::sync::atomic::Ordering;
 
 /// Passes a failure to the host's `rescue`, or removes the host from the play. If `all` is true,
 /// does the same for all other hosts. Returns true if a `rescue` follows.
@@ -44,8 +45,12 @@ pub(crate) fn fail(ctx: &TaskContext<'_>, step: &Step, outcome: &TaskOutcome, al
         }
         _ => ctx.batch.fail_host(run, ctx.host, sections, step.context.handler, failure),
     };
-    if ctx.flag_or("any_errors_fatal", ctx.run.settings.any_errors_fatal).unwrap_or(false) {
+    let is_fatal = ctx.flag_or("any_errors_fatal", run.settings.any_errors_fatal).unwrap_or(false);
+    if is_fatal {
         ctx.batch.fail_all(ctx.run, step);
+    }
+    if (is_fatal || all && !has_deviated) && !rescued {
+        ctx.batch.has_fatal_failure.store(true, Ordering::Relaxed);
     }
     rescued
 }
