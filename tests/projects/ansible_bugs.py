@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import copy
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 from generate import Project, Task, Tasks
 
@@ -13,7 +13,12 @@ class Surroundings:
     project: Project
     play: Task
     has_rescue: bool = False
+    has_always: bool = False
+    is_in_always: bool = False
     is_fatal: bool = False
+    is_included: bool = False
+    # The `meta` actions that Ansible mishandles after the failures that earlier tasks of this play may cause.
+    unsafe_actions: set[str] = field(default_factory=set)
     # How many blocks and includes lie between a task and the outermost `rescue` section around it, or None outside of one.
     depth_in_rescue: int | None = None
 
@@ -37,25 +42,29 @@ def visit_tasks(tasks: Tasks, around: Surroundings) -> None:
 
 
 def visit_task(task: Task, around: Surroundings) -> None:
-    around = replace(around, has_rescue=around.has_rescue or "rescue" in task)
+    around = replace(around, has_rescue=around.has_rescue or "rescue" in task, has_always=around.has_always or "always" in task)
     if around.has_rescue and task.get("any_errors_fatal", around.is_fatal):
         task["any_errors_fatal"] = False
     around = replace(around, is_fatal=task.get("any_errors_fatal", around.is_fatal))
     included = task.get("include_tasks") or task.get("import_tasks")
     role = task.get("include_role") or task.get("import_role")
+    around = replace(around, is_included=around.is_included or bool(task.keys() & {"include_tasks", "include_role"}))
     if task.get("meta") == "end_host" and around.depth_in_rescue:
         task["meta"] = "noop"
     if around.depth_in_rescue is not None:
         around = replace(around, depth_in_rescue=around.depth_in_rescue + 1)
     if "block" in task:
-        visit_tasks(task["block"] + task.get("always", []), around)
+        visit_tasks(task["block"], around)
         visit_tasks(task.get("rescue", []), replace(around, depth_in_rescue=around.depth_in_rescue or 0))
+        visit_tasks(task.get("always", []), replace(around, is_in_always=True))
     elif isinstance(included, dict):
         visit_tasks(included["_tasks"], around)
     elif role:
         visit_role(role["name"], around)
-    elif around.has_rescue:
-        avoid_fatal_failure(task, around)
+    else:
+        if around.has_rescue:
+            avoid_fatal_failure(task, around)
+        avoid_pending_failure(task, around)
     if (around.is_fatal or task.get("run_once")) and task.get("ignore_unreachable"):
         del task["ignore_unreachable"]
 
@@ -75,11 +84,28 @@ def avoid_fatal_failure(task: Task, around: Surroundings) -> None:
                 handler.pop("failed_when", None)
 
 
+def avoid_pending_failure(task: Task, around: Surroundings) -> None:
+    """Avoids what Ansible mishandles if a failed host has an `always` section or an include left. `force_handlers` adds an implicit `always`."""
+    if task.get("meta") in around.unsafe_actions:
+        task["meta"] = "noop"
+    if not may_fail(task):
+        return
+    forces_handlers = around.play.get("force_handlers")
+    if around.has_always:
+        task.pop("run_once", None)
+        around.play.pop("max_fail_percentage", None)
+    if forces_handlers or around.is_in_always:
+        around.unsafe_actions.update(["end_play", "end_batch"])
+    if forces_handlers or around.has_always or around.is_included:
+        around.unsafe_actions.add("clear_host_errors")
+
+
 def without_ansible_bugs(project: Project) -> Project:
     project = copy.deepcopy(project)
     for play in project["plays"]:
         around = Surroundings(project, play, is_fatal=play.get("any_errors_fatal", False))
+        visit_tasks(play["pre_tasks"], around)
         for name in play["roles"]:
             visit_role(name, around)
-        visit_tasks(play["pre_tasks"] + play["tasks"] + play["post_tasks"], around)
+        visit_tasks(play["tasks"] + play["post_tasks"], around)
     return project
