@@ -91,6 +91,9 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     validate_args(args)?;
     let manager = manager(host)?;
     let (names, options) = (args.name.as_deref().unwrap_or_default(), options(args));
+    if args.list.is_some() {
+        host.declare_nothing();
+    }
     let mut packages = host.packages();
     if let Some(what) = &args.list {
         return Ok(Outcome::new()

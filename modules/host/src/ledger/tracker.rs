@@ -71,6 +71,8 @@ pub struct TrackedTask {
     is_live: bool,
     /// True if the task names the paths that it writes.
     owns_files: bool,
+    /// True if the arguments select an operation that only reads.
+    is_query: bool,
     findings: IndexMap<ResourceId, Finding>,
 }
 
@@ -145,6 +147,7 @@ impl TrackedTask {
             secrets,
             is_live: request.live,
             owns_files,
+            is_query: false,
             findings: IndexMap::new(),
         })
     }
@@ -208,7 +211,7 @@ impl TrackedTask {
     /// Completes the declaration once the module has returned. `is_read_only` is true for modules
     /// that declare nothing.
     pub fn finish(self, args: &Map, is_read_only: bool, failed: bool) -> Option<Declaration> {
-        let TrackedTask { mut declaration, secrets, is_live, findings, .. } = self;
+        let TrackedTask { mut declaration, secrets, is_live, is_query, findings, .. } = self;
         let module = declaration.task.module.clone();
         let (file_use, keeps_content) =
             (policy::file_use(&module), policy::keeps_content(&module, args));
@@ -235,6 +238,7 @@ impl TrackedTask {
             declaration.findings.push(finding);
         }
         let declares_nothing = is_read_only
+            || is_query
             || policy::declares_nothing(&module)
             || declaration.ran_command && !policy::is_external(&module);
         if declaration.findings.is_empty() && (declares_nothing || failed) {
@@ -342,6 +346,12 @@ impl Host {
             self.track(tracker);
         }
         result
+    }
+
+    /// Marks the task as a query, so that the ledger does not record it and `drift` does not repeat
+    /// it. Modules that only read with certain arguments call this.
+    pub fn declare_nothing(&mut self) {
+        self.tracker().into_iter().for_each(|tracker| tracker.is_query = true);
     }
 
     /// Declares a path that exists, and that the task leaves as it is.

@@ -108,6 +108,7 @@ fn converge_key(
     // Acquiring or releasing a lock keeps the current value.
     let kept = || (args.state != State::Present).then(|| now.map(text).unwrap_or_default());
     let Some(wanted) = &args.value.clone().or_else(kept) else {
+        host.declare_nothing();
         let data = if args.recurse {
             Value::list(there.iter().map(told))
         } else {

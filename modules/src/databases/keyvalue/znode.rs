@@ -71,6 +71,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             args.name
         )));
     }
+    if args.op.is_some() {
+        host.declare_nothing();
+    }
     let outcome = Outcome::new().with("znode", path).with("name", path);
     if let Some(known) = host.remembered("znode", path) {
         return converge_planned(args, path, &known, host, outcome);

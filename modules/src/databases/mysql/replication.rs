@@ -172,10 +172,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let replica = words.replica;
     match args.mode {
         Mode::GetPrimary => {
+            host.declare_nothing();
             let status = row(&client, words.primary_status, host)?;
             Ok(told(status, "Is_Primary", "Server is not configured as mysql primary"))
         }
         Mode::GetReplica => {
+            host.declare_nothing();
             Ok(told(status(host)?, "Is_Replica", "Server is not configured as mysql replica"))
         }
         Mode::ChangePrimary | Mode::ChangeReplication => {

@@ -58,6 +58,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(Failure::new(format!("Variable not available \"{name}\"")).into());
     }
     let Some(wanted) = &args.value else {
+        host.declare_nothing();
         return Ok(Outcome::new().with("msg", now));
     };
     let outcome = Outcome::new();
