@@ -303,7 +303,11 @@ fn secrets_are_not_written_down_and_drift_asks_the_server() {
         std::fs::read_to_string(&config).unwrap().replace(&all.api.url, "http://127.0.0.1:1");
     std::fs::write(&config, text).unwrap();
     let run = engine(&["drift"]).expect(3);
-    assert!(!run.out.contains("none") && run.out.contains("could not be looked at"), "{}", run.out);
+    assert!(
+        !run.out.contains("none") && run.out.contains("3 tasks could not be checked"),
+        "{}",
+        run.out
+    );
     engine(&["plan", "own/site.yaml"]).expect(3);
 }
 
