@@ -4,6 +4,11 @@
 - name: Make the node {{ quorum_state }}
   include_tasks: "{{ quorum_state }}.yaml"
 
+# The check counts the members, so it must follow the removal of other nodes.
+- name: Check the nodes
+  include_tasks: check.yaml
+  when: quorum_state == 'present'
+
 - name: List the nodes for load balancers
   template:
     src: "{{ quorum_balancer }}.j2"

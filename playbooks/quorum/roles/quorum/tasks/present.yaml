@@ -132,6 +132,3 @@
 - name: Let a learner vote
   include_tasks: promote.yaml
   when: quorum_learns
-
-- name: Check the nodes
-  include_tasks: check.yaml
