@@ -153,8 +153,9 @@ fn tried(modules: &[Module]) -> Result<(Given, Ways), Failure> {
         }
     }
     let declared = Regex::new(r#"name: "(\w+)",\s+collection:"#)?;
-    // `{"name": x}`, `args["name"] = x` and `with(args, "name", json!(x))`.
-    let quoted = Regex::new(r#""([A-Za-z_]\w*)"(?::|\] = |, json!\()"#)?;
+    // `{"name": x}`, `args["name"] = x` and `with(args, "name", json!(x))`, however rustfmt wraps
+    // them.
+    let quoted = Regex::new(r#""([A-Za-z_]\w*)"(?::|\] =\s|,\s+json!\()"#)?;
     for file in files(&root.join("modules"), &["rs"])? {
         let text = std::fs::read_to_string(&file)?;
         // A directory's tests are in its `mod.rs` or `tests.rs`.
