@@ -3,12 +3,25 @@
 Each line of input is a JSON list of a directory and arguments. The output goes to `ansible.log` there, and the exit code is printed.
 """
 
+import gc
 import json
 import os
 import sys
 
 import ansible.executor.task_executor  # noqa: F401 (imported once here instead of in every run)
 from ansible.cli.playbook import PlaybookCLI
+from ansible.plugins import loader
+
+
+def preload_plugins() -> None:
+    """Ansible forks a worker for every task, and each worker would otherwise load the plugins that it needs again."""
+    loader.init_plugin_loader()
+    for kind in [loader.action_loader, loader.callback_loader, loader.connection_loader, loader.inventory_loader, loader.shell_loader]:
+        list(kind.all(class_only=True))
+    for kind in [loader.filter_loader, loader.test_loader]:
+        list(kind.all())
+    # Garbage collection in a forked process copies every page that it visits.
+    gc.disable()
 
 
 def run(directory: str, arguments: list) -> int:
@@ -30,5 +43,6 @@ def run(directory: str, arguments: list) -> int:
     return os.WEXITSTATUS(os.waitpid(child, 0)[1])
 
 
+preload_plugins()
 for line in sys.stdin:
     print(run(*json.loads(line)), flush=True)
